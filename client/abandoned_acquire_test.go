@@ -24,7 +24,7 @@ func TestS23_CancelDuringReconnectRemovesWaiter(t *testing.T) {
 		}()
 		synctest.Wait()
 		cluster.script(func(_ string, words []string) requestOutcome {
-			if words[0] == "LOCK.AWAIT" {
+			if words[0] == "LOCK.ACQUIRE" {
 				return loading
 			}
 			return answered

@@ -70,8 +70,8 @@ func TestS31_LateCommandDoesNotAffectAnAdoptedSession(t *testing.T) {
 					_ = session.Close(timeout(t, time.Second)) // it gets no reply
 				}
 				late := extractWords(<-withheld, command)
-				_ = previous.Close() // it reports the missing reply
 				must(rival.Release(t.Context()))
+				_ = previous.Close() // it reports the missing reply
 
 				_, held, err := next.AdoptSession(t.Context(), credentials)
 				if err != nil || len(held) != 1 {

@@ -337,14 +337,14 @@ func TestLateCopyIsHarmless(t *testing.T) {
 }
 
 // The pushes of a wait must keep going to the connection that has continued it.
-func TestLateCopyOfAwaitLeavesTheWait(t *testing.T) {
+func TestLateCopyOfResumedWaitLeavesTheWait(t *testing.T) {
 	t.Parallel()
 	withLateCopy(t, func(k *lateCopy) {
 		held := result(k.rival.Lock(k.ctx, "job"))
 		granted := make(chan error, 1)
 		go func() { granted <- errorOf(k.session.Lock(timeout(k.t, time.Minute), "job")) }()
 		time.Sleep(time.Second)
-		k.reopenLeaderOnly("LOCK.AWAIT")
+		k.reopenLeaderOnly("LOCK.ACQUIRE")
 		time.Sleep(4 * time.Second)
 		if after := k.resentAfter(); after > client.DefaultAttemptTimeout/2 {
 			k.t.Errorf("the request was resent after %v", after)

@@ -101,7 +101,7 @@ func TestResumedWaitsDoNotDelayKeepalives(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		f.links.delay(func(_ string, request []byte) time.Duration {
-			return time.Duration(bytes.Count(request, []byte("LOCK.AWAIT"))) * 4 * time.Millisecond
+			return time.Duration(bytes.Count(request, []byte("ASYNC"))) * 4 * time.Millisecond
 		})
 		f.closeDoor(result(strconv.Atoi(f.follower)))
 		time.Sleep(10 * time.Second)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"time"
 )
 
 // pipeListener accepts connections in memory, which a synctest bubble can wait for.
@@ -20,7 +21,7 @@ func newPipeListener() *pipeListener {
 func (l *pipeListener) dial(ctx context.Context) (net.Conn, error) {
 	ours, theirs := net.Pipe()
 	select {
-	case l.waiting <- theirs:
+	case l.waiting <- socketEnd{theirs}:
 		return ours, nil
 	case <-l.closed:
 		return nil, net.ErrClosed
@@ -44,3 +45,12 @@ func (l *pipeListener) Close() error {
 }
 
 func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
+
+// socketEnd accepts a deadline after its peer has closed, as a socket does. Otherwise the node
+// would not read to the end of the input, and would never find that a client has died.
+type socketEnd struct{ net.Conn }
+
+func (c socketEnd) SetReadDeadline(deadline time.Time) error {
+	_ = c.Conn.SetReadDeadline(deadline) // it fails only if a read would not block
+	return nil
+}

@@ -32,7 +32,7 @@ type Conn struct {
 	node     nodeInfo      // from the handshake
 	reads    atomic.Uint64 // see countingReader
 	pushed   PushHandler
-	broken   chan struct{} // closed after the socket, once cause is set
+	broken   chan struct{} // closed once cause is set
 	cause    error
 	breaking sync.Once
 	serving  sync.WaitGroup
@@ -41,6 +41,10 @@ type Conn struct {
 	leaving  chan struct{} // see Leaving
 	pending  pendingSet
 	silence  silence
+
+	closed   atomic.Bool // see closeSocket
+	mayWait  atomic.Bool // a request may have queued a wait
+	quitting *time.Timer // set by quit before broken is closed
 
 	cannotServe func(wire.Value) bool // see Refusals
 	refusesInfo bool                  // the user may not run INFO; set by the handshake
@@ -96,6 +100,9 @@ func (c *Conn) Carry(ctx context.Context, one *Call) {
 func (c *Conn) CarryWithin(ctx, scope context.Context, one *Call) {
 	if one.Err = context.Cause(ctx); one.Err != nil {
 		return
+	}
+	if one.PushKey != nil || one.FullGrant { // the latter is an acquire that the program wrote
+		c.mayWait.Store(true)
 	}
 	if one.PushKey != nil {
 		c.pending.begin()
@@ -186,18 +193,55 @@ func (c *Conn) retire() {
 	idle := c.open == 0
 	c.mu.Unlock()
 	if idle {
-		c.close(ErrRetired)
+		c.quit(ErrRetired)
 	}
 }
 
-// close ends the connection. The writer then fails the open calls, so close may be called with the
-// Manager's mutex held.
+// close ends the connection, and the node withdraws its waits. The writer then fails the open
+// calls, so close may be called with the Manager's mutex held.
 func (c *Conn) close(cause error) {
 	c.breaking.Do(func() {
 		c.cause = cause
-		_ = c.socket.Close() // it is given up; an error would not change that
+		c.closeSocket()
 		close(c.broken)
 	})
+	if c.quitting != nil {
+		c.closeSocket()
+	}
+}
+
+// closeSocket does not wait for an earlier call, which TLS can block with its last message.
+func (c *Conn) closeSocket() {
+	if !c.closed.Swap(true) {
+		_ = c.socket.Close() // it is given up; an error would not change that
+	}
+}
+
+// quitTimeout is how long a socket stays open for a QUIT that cannot be written.
+const quitTimeout = time.Second
+
+var quitRequest = wire.AppendRequest(nil, "QUIT")
+
+// quit is close for a client that lives on. The writer first sends QUIT, so that the waits keep
+// their places however late the node reads it. quit does not wait for that.
+func (c *Conn) quit(cause error) {
+	if !c.mayWait.Load() {
+		c.close(cause)
+		return
+	}
+	c.breaking.Do(func() {
+		c.cause, c.quitting = cause, time.AfterFunc(quitTimeout, c.closeSocket)
+		close(c.broken)
+	})
+}
+
+// sendQuit completes quit. The connection must have ended.
+func (c *Conn) sendQuit() {
+	if c.quitting != nil {
+		_, _ = c.socket.Write(quitRequest) // after a failure, the waits may have to queue again
+		c.quitting.Stop()
+		c.closeSocket()
+	}
 }
 
 // Close ends a connection that is not needed, and waits for its goroutines.
@@ -222,6 +266,7 @@ func (c *Conn) CloseWrite(ctx context.Context) {
 
 func (c *Conn) write() {
 	defer c.running.Add(-1)
+	defer c.sendQuit()
 	defer c.drain()
 	var buffer []byte
 	for {
@@ -250,11 +295,12 @@ func (c *Conn) read() {
 	replies := wire.NewReplies(countingReader{c}, wire.ReplyLimits{})
 	for {
 		value, err := replies.Read()
-		if err == nil {
-			err = c.dispatch(value)
-		}
 		if err != nil {
 			c.close(err)
+			return
+		}
+		if err := c.dispatch(value); err != nil {
+			c.quit(err)
 			return
 		}
 	}

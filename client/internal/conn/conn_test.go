@@ -96,3 +96,35 @@ func TestCallsBeyondMaxInFlightWaitForReplies(t *testing.T) {
 		calling.Wait()
 	})
 }
+
+func TestLeavingAConnectionWithWaitsSendsQuit(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		mayWait   bool
+		end       func(*Conn)
+		readAfter time.Duration
+		want      string
+	}{
+		"retired":            {true, (*Conn).retire, quitTimeout / 2, string(quitRequest)},
+		"the node is silent": {true, (*Conn).retire, 2 * quitTimeout, ""},
+		"without waits":      {false, (*Conn).retire, 0, ""},
+		"closed":             {true, (*Conn).Close, 0, ""},
+		"closed meanwhile":   {true, func(c *Conn) { c.retire(); c.Close() }, 0, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, node := connectionToPipe(t)
+				c.mayWait.Store(test.mayWait)
+				began := time.Now()
+				test.end(c)
+				if took := time.Since(began); took != 0 || !c.isBroken() {
+					t.Errorf("after %v, the connection has ended: %v", took, c.isBroken())
+				}
+				time.Sleep(test.readAfter)
+				if got, err := io.ReadAll(node); err != nil || string(got) != test.want {
+					t.Errorf("the node read %q, want %q: %v", got, test.want, err)
+				}
+			})
+		})
+	}
+}

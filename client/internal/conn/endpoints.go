@@ -148,7 +148,7 @@ func (e *endpoints) handshake(
 		opened.serving.Wait()
 		return nil, fmt.Errorf("greeting %s: %w", endpoint, markTimeout(err))
 	}
-	opened.post(capabilities) // a refusal only costs speed
+	opened.post(capabilities) // a refusal costs only speed, and the withdrawal of waits
 	return opened, nil
 }
 
@@ -182,10 +182,11 @@ func (e *endpoints) greet(
 
 // CONCURRENT and CONCURRENT-CHECKS let the node read on while it runs acquires, releases, checks
 // and keepalives, because the callers that share a connection rely on no order among them. OVERLOAD
-// asks for the signal that admission follows. A node ignores unknown capabilities.
+// asks for the signal that admission follows. WITHDRAW-WAITS ends the waits of this process when it
+// dies; see Conn.quit. A node ignores unknown capabilities.
 var (
-	capabilities = wire.AppendRequest(nil,
-		"CLIENT", "CAPA", "CONCURRENT", "CONCURRENT-CHECKS", "OVERLOAD", "SHORT-GRANTS")
+	capabilities = wire.AppendRequest(nil, "CLIENT", "CAPA",
+		"CONCURRENT", "CONCURRENT-CHECKS", "OVERLOAD", "WITHDRAW-WAITS", "SHORT-GRANTS")
 	fullGrants = wire.AppendRequest(nil, "CLIENT", "CAPA", "FULL-GRANTS")
 )
 

@@ -41,8 +41,8 @@ func NewManager(ctx context.Context, config Config) *Manager {
 	return m
 }
 
-// Close ends the shared connection and its predecessors, and waits for their goroutines. The
-// Manager's context must have ended.
+// Close ends the shared connection and its predecessors, and waits for their goroutines. It sends
+// no QUIT, because no caller waits any more. The Manager's context must have ended.
 func (m *Manager) Close() {
 	m.mu.Lock()
 	connections := append(m.past, m.shared)

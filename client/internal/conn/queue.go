@@ -129,7 +129,7 @@ func (c *Conn) finish(one *Call, result Reply, err error) bool {
 	c.mu.Unlock()
 	one.notify()
 	if unused {
-		c.close(ErrRetired)
+		c.quit(ErrRetired)
 	}
 	return true
 }
