@@ -38,6 +38,11 @@ func (s *Session) Do(ctx context.Context, name string, work func(ctx context.Con
 // therefore take the lock again.
 func (h *Held) Do(ctx context.Context, work func(ctx context.Context, token uint64) error) error {
 	defer h.releaseAfterWork(ctx)
+	return h.run(ctx, work)
+}
+
+// run is Do without the release.
+func (h *Held) run(ctx context.Context, work func(ctx context.Context, token uint64) error) error {
 	if ended := h.ended(); ended != nil {
 		return ended
 	}

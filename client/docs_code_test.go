@@ -63,6 +63,15 @@ func transferNested(ctx context.Context, locker *client.Locker, from, to string)
 	}, owner, client.Reentrant())
 }
 
+func reportOnce(ctx context.Context, locker *client.Locker, scheduled time.Time) error {
+	tick := strconv.FormatInt(scheduled.Unix(), 10)
+	outcome, err := locker.Once(ctx, "nightly-report", tick, writeReport, client.MaxHold(time.Hour))
+	if outcome == client.RunningElsewhere {
+		return errors.New("the report is running elsewhere, so try again later")
+	}
+	return err
+}
+
 func awaitCluster(ctx context.Context, locker *client.Locker) error {
 	for {
 		err := locker.Ready(ctx)

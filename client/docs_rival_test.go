@@ -25,6 +25,10 @@ func TestDocsExamplesWaitForARival(t *testing.T) {
 		}
 		return held.Do(ctx, writeReport)
 	}}
+	examples["once"] = docsExample{reportLock, func(ctx context.Context, l *client.Locker) error {
+		time.Sleep(2 * time.Second) // it does not wait, and the rival releases after a second
+		return reportOnce(ctx, l, time.Now())
+	}}
 	for name, example := range examples {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

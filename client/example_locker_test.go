@@ -34,3 +34,26 @@ func ExampleLocker() {
 	// taken: true
 	// report: <nil>
 }
+
+// Failed work runs again, and a late copy of finished work does not.
+func ExampleLocker_Once() {
+	endpoint, stop := startExampleNode()
+	defer stop()
+	ctx := context.Background()
+
+	locker, err := client.NewLocker(client.Options{Endpoints: []string{endpoint}},
+		client.SessionOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = locker.Close(ctx) }()
+	fails := func(context.Context, uint64) error { return errors.New("the disk is full") }
+	_, err = locker.Once(ctx, "report", "2027-01-05", fails)
+	fmt.Println(err)
+	fmt.Println(locker.Once(ctx, "report", "2027-01-05", writeReport))
+	fmt.Println(locker.Once(ctx, "report", "2027-01-05", writeReport))
+	// Output:
+	// the disk is full
+	// ran <nil>
+	// already-done <nil>
+}

@@ -12,11 +12,18 @@ const (
 	MaxClasses = 200
 	// MaxClassBytes limits the length of a class.
 	MaxClassBytes = 128
+
+	// markClass is the class of the marks "NAME#once:TICK" that clients leave for finished jobs.
+	// Otherwise each job would use up a class, even if its name differs only in an ID.
+	markClass = "#once"
 )
 
 // AppendClass appends the class of a name to an empty buffer. The class is the part before the last
 // colon or slash, with a star in place of each ID: "order:4711:pay" is in the class "order:*".
 func AppendClass(class []byte, name string) []byte {
+	if strings.Contains(name, markClass+":") {
+		return append(class, markClass...)
+	}
 	start := 0
 	for i := 0; i < len(name) && len(class) <= MaxClassBytes; i++ {
 		if name[i] != ':' && name[i] != '/' {

@@ -22,6 +22,9 @@ func TestClassOfName(t *testing.T) {
 		"cart:{4711}:pay":                                "cart:{*}",
 		"billing:cus_NxqrFeUzNV2Hib:charge":              "billing:*",
 		"blob:" + strings.Repeat("0f", 100) + ":write":   "blob:*",
+
+		"tenant:7#once:1799175600": "#once", "nightly#once:2027-01-05T19:00:00Z": "#once",
+		"a#once-more:1": "a#once-more",
 	} {
 		if got := string(AppendClass(nil, name)); got != want {
 			t.Errorf("%q is in class %q, want %q", name, got, want)
