@@ -111,6 +111,7 @@ func (l *fakeLocks) acquire(c *fakeConn, session *fakeSession, words []string) (
 		if wanted.reentrant && present.state == fakeGranted {
 			present.count++
 		}
+		l.subscribe(c, session, words)
 		return l.tell(present), func() []byte { return l.tell(present) }
 	}
 	l.order = append(l.order, wanted)
@@ -129,6 +130,16 @@ func (l *fakeLocks) acquire(c *fakeConn, session *fakeSession, words []string) (
 		return nil, nil // the blocking form: the answer is written when it comes
 	}
 	return l.tell(wanted), func() []byte { return l.tell(wanted) }
+}
+
+// subscribe sends the pushes for an owner's wait to the connection that has repeated its acquire.
+func (l *fakeLocks) subscribe(c *fakeConn, session *fakeSession, words []string) {
+	for _, one := range l.order {
+		if one.state == fakeQueued && one.session == session && hasOption(words, "ASYNC") &&
+			one.owner == optionOf(words, "OWNER") {
+			one.subscriber = c
+		}
+	}
 }
 
 // present is what the same owner has of the same names already.

@@ -351,9 +351,7 @@ func (f *fakeCluster) inSession(c *fakeConn, words []string) []byte {
 		return wire.AppendError(nil, fmt.Sprintf("STALE request %d is at or below the mark %d", number, session.low))
 	}
 	if again := session.memory[number]; again != nil {
-		if hold := f.locks.byNumber(session, number); hold != nil && hold.state == fakeQueued && hasOption(words, "ASYNC") {
-			hold.subscriber = c
-		}
+		f.locks.subscribe(c, session, words)
 		return again()
 	}
 	answer, again := f.runInSession(c, session, words)

@@ -143,8 +143,10 @@ func TestAWaitKeepsItsPlaceWhenItsNodeDies(t *testing.T) {
 		if got := slices.Collect(drained(order)); !slices.Equal(got, []int{0, 1, 2}) {
 			t.Errorf("granted in the order %v", got)
 		}
-		if acquires := cluster.commands("LOCK.ACQUIRE"); acquires != 4 {
-			t.Errorf("%d acquires, want one each", acquires)
+		cluster.mu.Lock()
+		defer cluster.mu.Unlock()
+		if places := len(cluster.locks.order); places != 4 {
+			t.Errorf("%d holds and places, want one each", places)
 		}
 	})
 }
