@@ -99,8 +99,8 @@ lint_python() {
   tools=$(go env GOPATH)/coordd-tools/python-lint
   [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
   "$tools/bin/pip" install -q --disable-pip-version-check ruff==0.17.8 mypy==2.5.0
-  "$tools/bin/ruff" check --no-cache examples/{python-lock,setups,withdraw,lock-workers}
-  "$tools/bin/ruff" format --no-cache --diff examples/python-lock
+  "$tools/bin/ruff" check --no-cache examples/{python-lock,services,setups,withdraw,lock-workers}
+  "$tools/bin/ruff" format --no-cache --diff examples/{python-lock,services/python}
   "$tools/bin/mypy" --strict --python-version 3.10 --cache-dir /dev/null examples/python-lock
 }
 
@@ -112,11 +112,13 @@ readonly rehearsal_programs=test/compat/internal/rehearsal/testdata/packages
 check_node_package() {
   sdk/node/check
   sdk/node/node_modules/.bin/eslint --config sdk/node/eslint.config.mjs --max-warnings 0 \
-    examples/{setups,withdraw,lock-workers} "$suite_workers/node" "$rehearsal_programs"
-  sdk/node/node_modules/.bin/prettier --config sdk/node/.prettierrc --check "$suite_workers/node"
+    examples/{services,setups,withdraw,lock-workers} "$suite_workers/node" "$rehearsal_programs"
+  sdk/node/node_modules/.bin/prettier --config sdk/node/.prettierrc --check "$suite_workers/node" \
+    examples/services/nodejs
 }
 
-# check_java_package also lints the suite's worker, in a project with the package's settings.
+# check_java_package also lints the suite's worker and the samples for services, in a project with
+# the package's settings.
 check_java_package() {
   local project
   sdk/java/check
@@ -124,7 +126,8 @@ check_java_package() {
   mkdir -p "$project/src/main"
   cp sdk/java/pom.xml "$project"
   cp -r "$suite_workers/java" "$project/src/main"
-  cp "$rehearsal_programs/App.java" "$project/src/main/java"
+  cp "$rehearsal_programs/App.java" examples/services/java/*.java "$project/src/main/java"
+  cp -r test/guard/sdk/testdata "$project/src/main/java"
   mvn --batch-mode --quiet --file "$project" checkstyle:check
   rm -r "$project"
 }

@@ -7,7 +7,7 @@ export default defineConfig(
   { ignores: ["dist"] },
   js.configs.recommended,
   { languageOptions: { globals: globals.node } },
-  { files: ["test/**/*.ts"], extends: [typescript.configs.recommended] },
+  { files: ["test/**/*.ts", "examples/**/*.ts"], extends: [typescript.configs.recommended] },
   {
     files: ["src/**/*.ts"],
     extends: [typescript.configs.recommendedTypeChecked],

@@ -1,6 +1,6 @@
 // Package sdk tests the lock packages as their users get them: built by deploy/release from the
 // last commit, installed outside the checkout, and writing to PostgreSQL under locks of a cluster
-// with the files of coordd init.
+// with the files of coordd init. It also runs the samples of examples/services with them.
 //
 // With -dist DIRECTORY, it tests the files of an earlier deploy/release instead, and runs the nodes
 // from its archive for this machine.

@@ -65,7 +65,7 @@ func installNode(t *testing.T, dist string) (dir string) {
 // installJava takes the dependencies from the released POM. It does not install the jar into
 // Maven's local repository, where other builds would find it.
 func installJava(t *testing.T, dist string) (dir string) {
-	dir = project(t, "test/guard/sdk/testdata")
+	dir = project(t, "test/guard/sdk/testdata/write")
 	pom := globOne(t, dist, "*.pom")
 	run(t, dir, "cp", pom, "pom.xml")
 	run(t, dir, "mvn", "--batch-mode", "--quiet", "-DoutputDirectory=lib", "-DincludeScope=runtime",

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ type deployment struct {
 	env      []string // the variables of app.env, and the address of the database
 	operator *client.Client
 	database *sql.DB
+
+	databaseAddress string
 }
 
 func TestInstalledPackages(t *testing.T) {
@@ -53,6 +56,7 @@ func TestInstalledPackages(t *testing.T) {
 	t.Run("java", func(t *testing.T) {
 		d.pauseHolder(t, installJava(t, d.dist), "java", "-cp", ".:lib/*", "Write")
 	})
+	t.Run("samples", d.testSamples) // last, because the tests above count the cluster's sessions
 }
 
 func deploy(t *testing.T) *deployment {
@@ -86,23 +90,29 @@ func deploy(t *testing.T) *deployment {
 
 	postgres, err := servers.StartPostgreSQL(ctx, group, dir)
 	check(t, err)
-	url := servers.PostgreSQLAt(postgres.Address)
-	d.database, err = sql.Open("pgx", url)
+	d.databaseAddress = postgres.Address
+	d.database, err = sql.Open("pgx", servers.PostgreSQLAt(postgres.Address))
 	check(t, err)
 	t.Cleanup(func() { _ = d.database.Close() })
 	migration := run(t, dir, binary, "guard-sql", "postgresql")
 	_, err = d.database.Exec(migration + "; CREATE TABLE writes (name text, token bigint)")
 	check(t, err)
-	d.env = append(cluster.Env(cluster.App), "DATABASE_URL="+url,
-		"JDBC_URL=jdbc:postgresql://"+postgres.Address+"/postgres?user=guard")
+	d.env = append(cluster.Env(cluster.App), databaseEnv(postgres.Address)...)
 	return d
+}
+
+func databaseEnv(address string) []string {
+	return []string{
+		"DATABASE_URL=" + servers.PostgreSQLAt(address),
+		"JDBC_URL=jdbc:postgresql://" + address + "/postgres?user=guard",
+	}
 }
 
 // start starts a program of the user, and stops it at the end of the test.
 func (d *deployment) start(t *testing.T, spec process.Spec) *process.Process {
 	t.Helper()
 	group := process.NewGroup(t.TempDir())
-	spec.Name, spec.Env = "program", d.env
+	spec.Name, spec.Env = "program", slices.Concat(d.env, spec.Env)
 	started, err := group.Start(spec)
 	check(t, err)
 	t.Cleanup(func() {

@@ -1,0 +1,3 @@
+CREATE TABLE IF NOT EXISTS accounts (id int PRIMARY KEY, balance int NOT NULL);
+INSERT INTO accounts VALUES (1, 100), (2, 100) ON CONFLICT DO NOTHING;
+CREATE TABLE IF NOT EXISTS reports (id serial PRIMARY KEY, token bigint NOT NULL);
