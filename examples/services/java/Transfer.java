@@ -14,7 +14,7 @@ final class Transfer {
       throws InterruptedException {
     var names = List.of("account:" + source, "account:" + target);
     var options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(10));
-    try (var held = LOCKER.lock(names, Duration.ofSeconds(30), options)) {
+    try (var held = LOCKER.lockAll(names, Duration.ofSeconds(30), options)) {
       // Otherwise find returns an entity that was loaded before the lock, with its old balance.
       entities.clear();
       var transaction = entities.getTransaction();

@@ -275,7 +275,7 @@ final class Worker {
     if (command.has("names")) {
       String names = command.get("names");
       List<String> list = names.isEmpty() ? List.of() : List.of(names.split("\n", -1));
-      return command.locker().lock(list, wait, options(command));
+      return command.locker().lockAll(list, wait, options(command));
     }
     String name = command.get("name");
     return command.has("limit")

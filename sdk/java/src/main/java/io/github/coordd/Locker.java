@@ -83,19 +83,19 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *     the options do not fit together
    */
   public Held lock(String name, Duration wait, LockOptions options) throws InterruptedException {
-    return lock(List.of(name), wait, options);
+    return lockAll(List.of(name), wait, options);
   }
 
   /**
-   * Acquires several locks at once, as {@link #lock(Collection, Duration, LockOptions)} does.
+   * Acquires several locks at once, as {@link #lockAll(Collection, Duration, LockOptions)} does.
    *
    * @param names the names of the locks
    * @param wait how long to wait in the queues
    * @return the hold, which the caller must close
    * @throws InterruptedException if the thread is interrupted
    */
-  public Held lock(Collection<String> names, Duration wait) throws InterruptedException {
-    return lock(names, wait, LockOptions.defaults());
+  public Held lockAll(Collection<String> names, Duration wait) throws InterruptedException {
+    return lockAll(names, wait, LockOptions.defaults());
   }
 
   /**
@@ -109,8 +109,9 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @return the hold, which the caller must close
    * @throws InterruptedException if the thread is interrupted
    */
-  public Held lock(Collection<String> names, Duration wait, LockOptions options)
+  public Held lockAll(Collection<String> names, Duration wait, LockOptions options)
       throws InterruptedException {
+    // As an overload of lock, it would make a call with Mockito's any() ambiguous.
     return new Hold(engine, Claim.lock(names, wait, options)).acquire();
   }
 

@@ -51,26 +51,38 @@ class FakeLockerTest {
 
   @Test
   void namesAreDistinctAndSortedByTheirBytes() throws Exception {
-    try (Held held = locker.lock(List.of("😀", "b", "Ａ", "a", "b"), ZERO)) {
+    try (Held held = locker.lockAll(List.of("😀", "b", "Ａ", "a", "b"), ZERO)) {
       assertEquals(List.of("a", "b", "Ａ", "😀"), held.names());
       for (String name : held.names()) {
         assertEquals(held.token(), locker.holder(name).orElseThrow().token());
       }
     }
-    try (Held held = locker.lock(List.of("a", "a"), ZERO, PLAIN.withShared(true))) {
+    try (Held held = locker.lockAll(List.of("a", "a"), ZERO, PLAIN.withShared(true))) {
       assertEquals(List.of("a"), held.names());
     }
+  }
+
+  @Test
+  void lockAcceptsTheResultOfGenericMethods() throws Exception {
+    try (Held held = locker.lock(anything("a"), ZERO)) { // Mockito's any() has such a type.
+      assertEquals(List.of("a"), held.names());
+    }
+  }
+
+  @SuppressWarnings("unchecked")
+  private static <T> T anything(Object value) {
+    return (T) value;
   }
 
   @Test
   void severalNamesAreTakenTogetherOrNotAtAll() throws Exception {
     List<String> names = IntStream.range(0, 1000).mapToObj(i -> "name" + i).toList();
     locker.take("name999");
-    var busy = assertThrows(LockBusyException.class, () -> locker.lock(names, ZERO));
+    var busy = assertThrows(LockBusyException.class, () -> locker.lockAll(names, ZERO));
     assertEquals(Optional.of("other"), busy.holder());
     assertTrue(busy.getMessage().length() < 200, busy.getMessage());
     assertEquals(Optional.empty(), locker.holder("name0"));
-    var wait = queue(locker, () -> locker.lock(names, FOREVER));
+    var wait = queue(locker, () -> locker.lockAll(names, FOREVER));
     locker.release("name999");
     assertEquals(1000, wait.get().names().size());
     wait.get().close();
@@ -209,7 +221,7 @@ class FakeLockerTest {
 
   @Test
   void hookGetsOneEndForEachGrantAndNoMark() throws Exception {
-    Held held = locker.lock(List.of("b", "a"), ZERO);
+    Held held = locker.lockAll(List.of("b", "a"), ZERO);
     assertThrows(LockBusyException.class, () -> locker.lock("a", Duration.ofMillis(100)));
     locker.lose("b");
     assertThrows(LockLostException.class, held::close);

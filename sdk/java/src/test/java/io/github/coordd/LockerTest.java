@@ -86,9 +86,9 @@ class LockerTest {
         () -> locker.lock("", FOREVER), () -> locker.lock("é".repeat(2048) + "x", FOREVER),
         () -> locker.lock("a", Duration.ofNanos(-1)), () -> locker.permit("a", 0, FOREVER),
         () -> locker.permit("a", 65_536, FOREVER), () -> locker.permit("a", 1, FOREVER, shared),
-        () -> locker.lock(List.of(), FOREVER), () -> locker.lock(many, FOREVER),
-        () -> locker.lock(List.of("a", ""), FOREVER), () -> locker.holder(""),
-        () -> locker.lock(List.of("a", "b"), FOREVER, shared),
+        () -> locker.lockAll(List.of(), FOREVER), () -> locker.lockAll(many, FOREVER),
+        () -> locker.lockAll(List.of("a", ""), FOREVER), () -> locker.holder(""),
+        () -> locker.lockAll(List.of("a", "b"), FOREVER, shared),
         () -> locker.lock("a", FOREVER, keep), () -> locker.permit("a", 1, FOREVER, keep),
         () -> locker.lock("a", FOREVER, atLeast.withMaxHold(Duration.ofMillis(500))),
         () -> plain.withMaxHold(Duration.ofMillis(499)), () -> plain.withKeep(Duration.ofDays(2)),
@@ -479,7 +479,7 @@ class LockerTest {
     var locker = new Locker(engine);
     Map.<String, Executable>of("lock.info for 'a'", () -> locker.holder("a"),
         "lock.info for 'a#once:7'", () -> locker.once("a", 7, held -> {}),
-        "lock.macquire", () -> locker.lock(List.of("a", "b"), FOREVER)).forEach((text, call) -> {
+        "lock.macquire", () -> locker.lockAll(List.of("a", "b"), FOREVER)).forEach((text, call) -> {
           var error = assertThrows(MisconfiguredException.class, call);
           assertTrue(error.getMessage().contains(text), error.getMessage());
         });
