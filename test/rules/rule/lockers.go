@@ -4,7 +4,7 @@ package rule
 var lockerRules = []Rule{
 	red("S31", "ended-lock", "No function starts under a lock that has ended.",
 		"client", "TestS31_DoDoesNotStartUnderAnEndedLock",
-		in("client", "Held.Do", `ended != nil {`, `ended != nil && h == nil {`)),
+		in("client", "Held.run", `ended != nil {`, `ended != nil && h == nil {`)),
 	red("S31", "before-the-timer", "A passed deadline counts before its timer has fired.",
 		"client", "TestS31_DoDoesNotStartUnderAnEndedLock",
 		in("client", "Held.ended", `if h.Remaining() > 0 {`, `if h.life.cause() == nil {`)),
@@ -68,7 +68,7 @@ var lockerRules = []Rule{
 		in("client", "Session.needsResend", ` || s.Remaining() == 0`, ``)),
 	red("S31", "model-do", "The model test notices a retried Do that runs without its lock.",
 		"client", "TestSessionModel",
-		in("client", "Held.Do", `ended != nil {`, `ended != nil && h == nil {`)),
+		in("client", "Held.run", `ended != nil {`, `ended != nil && h == nil {`)),
 	red("S31", "model-delay", "It notices a close that cancels a LockDelay.",
 		"client", "TestSessionModel",
 		in(lifecycle, "Session.mustExpire", `s.delayedHandles > 0`, `s == nil`)),

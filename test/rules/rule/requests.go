@@ -74,6 +74,6 @@ p.offerKeepalives(s.keepalives, false)`)),
 			`case c.carriesKeepalives && call.Wait.Option() == "":`)),
 	red("S29", "client", "The client's waits do not hold its keepalives back.",
 		"client", "TestS29_WaitsShareTheConnectionWithKeepalives",
-		in("client", "Session.waitFor",
+		in("client", "Session.sendWait",
 			`e.words("ASYNC")`, ``)),
 }
