@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -104,7 +105,10 @@ func (w *worker) increment(out http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.owned[partition][key] = next
-	fmt.Fprint(out, next)
+	// The length tells Guard that the answer is complete, even if the request is cancelled now.
+	answer := strconv.Itoa(next)
+	out.Header().Set("Content-Length", strconv.Itoa(len(answer)))
+	fmt.Fprint(out, answer)
 }
 
 func (w *worker) ask(ctx context.Context, what saved, answer any) error {
