@@ -2,7 +2,7 @@ import io.github.coordd.Held;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 
-/** The fenced write of {@link Leader}. */
+/** The fenced write of {@link Leader} and {@link ScheduledReport}. */
 final class Reports {
   static void write(Held held) throws SQLException {
     try (var db = DriverManager.getConnection(System.getenv("JDBC_URL"));

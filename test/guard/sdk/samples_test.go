@@ -12,7 +12,10 @@ import (
 	"github.com/coordd/coordd/client"
 )
 
-const leaderLock = "reports:leader"
+const (
+	leaderLock    = "reports:leader"
+	scheduledLock = "reports:scheduled"
+)
 
 // testSamples runs one language at a time, because their leaders share a lock and a table.
 func (d *deployment) testSamples(t *testing.T) {
@@ -34,6 +37,10 @@ func (d *deployment) testSamples(t *testing.T) {
 	})
 	t.Run("java", func(t *testing.T) {
 		dir := installJavaSamples(t, d.dist)
+		t.Run("shedlock", sample{d, dir, java("ScheduledReport")}.testScheduledReport)
+		t.Run("provider", func(t *testing.T) {
+			sample{d, dir, java("ProviderCases")}.start(t, nil).expectExit(t, true, "passed")
+		})
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)
@@ -172,4 +179,19 @@ func (i *instance) terminate(t *testing.T) {
 	if strings.Contains(i.output(), "Exception in thread") {
 		t.Error("a thread has ended with an exception")
 	}
+}
+
+func (s sample) testScheduledReport(t *testing.T) {
+	guard := statementWith("coordd_fence")
+	late := s.start(t, guard)
+	var lateToken uint64
+	var next *instance
+	late.pause(t, guard, func() {
+		lateToken = s.info(t, scheduledLock).Token
+		s.awaitFree(t, scheduledLock)
+		next = s.start(t, nil)
+		next.expectExit(t, true, "wrote with token")
+	})
+	late.expectExit(t, false, stale(scheduledLock))
+	next.expectExit(t, true, "wrote with token "+s.reportTokens(t, lateToken)+"\n")
 }
