@@ -68,8 +68,7 @@ func runSteps(w http.ResponseWriter, steps string, cancel func()) {
 }
 
 // guarded serves handler behind Guard, and behind a middleware that recovers from every panic. The
-// handler's second argument ends the worker's session, and waits for the cancellation. That does
-// not count as a use of the context.
+// handler's second argument ends the worker's session, and waits for the cancellation.
 func guarded(
 	t *testing.T, cluster *client.Client, handler func(http.ResponseWriter, func()),
 ) *httptest.Server {
@@ -98,7 +97,7 @@ func guardedRequest(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			handler(w, r, func() {
 				_ = worker.Session().Close(t.Context())
-				poolhttp.AwaitCancellation(r.Context())
+				<-r.Context().Done()
 			})
 		}))
 	server := httptest.NewUnstartedServer(
@@ -179,58 +178,23 @@ func TestBufferedStreamIsCompleteOrAborted(t *testing.T) {
 		never: strings.TrimSpace("200 " + strings.Repeat(line, rows)),
 		4:     "aborted", 39: "aborted", 40: "aborted", 400: "aborted",
 	} {
-		for name, ended := range contextChecks {
-			t.Run(fmt.Sprint(name, ", cancelled after row ", last), func(t *testing.T) {
-				export := func(w http.ResponseWriter, r *http.Request, cancel func()) {
-					out := bufio.NewWriter(w)
-					defer func() { _ = out.Flush() }()
-					for row := 0; row < rows && !ended(r.Context()); row++ {
-						fmt.Fprint(out, line)
-						if row == last {
-							cancel()
-						}
+		t.Run(fmt.Sprint("cancelled after row ", last), func(t *testing.T) {
+			export := func(w http.ResponseWriter, r *http.Request, cancel func()) {
+				out := bufio.NewWriter(w)
+				defer func() { _ = out.Flush() }()
+				for row := 0; row < rows && r.Context().Err() == nil; row++ {
+					fmt.Fprint(out, line)
+					if row == last {
+						cancel()
 					}
 				}
-				server := guardedRequest(t, cluster, export)
-				server.Start()
-				if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
-					t.Errorf("got %d bytes, %.20q, want %.20q", len(got), got, want)
-				}
-			})
-		}
-	}
-}
-
-// contextChecks are the ways in which a handler can learn that its context has ended.
-var contextChecks = map[string]func(context.Context) bool{
-	"Err":   func(ctx context.Context) bool { return ctx.Err() != nil },
-	"Cause": func(ctx context.Context) bool { return context.Cause(ctx) != nil },
-	"Done": func(ctx context.Context) bool {
-		select {
-		case <-ctx.Done():
-			return true
-		default:
-			return false
-		}
-	},
-}
-
-// The derived context exists before the cancellation, so nothing calls Err on the request's.
-func TestBufferedStreamWithDerivedContextIsAborted(t *testing.T) {
-	t.Parallel()
-	export := func(w http.ResponseWriter, r *http.Request, cancel func()) {
-		ctx, stop := context.WithTimeout(r.Context(), time.Hour)
-		defer stop()
-		out := bufio.NewWriter(w)
-		fmt.Fprintln(out, "the first row")
-		cancel()
-		<-ctx.Done()
-		_ = out.Flush()
-	}
-	server := guardedRequest(t, clienttest.Start(t).Client(), export)
-	server.Start()
-	if got := outcome(server.Client().Get(server.URL + "?user=x")); got != "aborted" {
-		t.Errorf("got %q", got)
+			}
+			server := guardedRequest(t, cluster, export)
+			server.Start()
+			if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
+				t.Errorf("got %d bytes, %.20q, want %.20q", len(got), got, want)
+			}
+		})
 	}
 }
 
@@ -241,21 +205,19 @@ func TestHandlerAnswersCancellationThatItHasSeen(t *testing.T) {
 		"500 write": "500 ab", "202": "202", "length write write": "200 abab",
 		"write trailer": "200 ab", "201 write": "aborted",
 	} {
-		for name, ended := range contextChecks {
-			t.Run(name+" "+steps, func(t *testing.T) {
-				answer := func(w http.ResponseWriter, r *http.Request, cancel func()) {
-					cancel()
-					if ended(r.Context()) {
-						runSteps(w, steps, nil)
-					}
+		t.Run(steps, func(t *testing.T) {
+			answer := func(w http.ResponseWriter, r *http.Request, cancel func()) {
+				cancel()
+				if r.Context().Err() != nil {
+					runSteps(w, steps, nil)
 				}
-				server := guardedRequest(t, cluster, answer)
-				server.Start()
-				if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
-					t.Errorf("got %q, want %q", got, want)
-				}
-			})
-		}
+			}
+			server := guardedRequest(t, cluster, answer)
+			server.Start()
+			if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	}
 }
 

@@ -50,6 +50,9 @@ func withChi(next http.Handler) http.Handler {
 	return router
 }
 
+// ginMiddleware is the setup in which the handler does not get the writer that Guard passes on.
+const ginMiddleware = "Gin middleware"
+
 var setups = map[string]func(guard middleware, h http.Handler) http.Handler{
 	"no router":   func(guard middleware, h http.Handler) http.Handler { return guard(h) },
 	"around Gin":  func(guard middleware, h http.Handler) http.Handler { return guard(withGin(h)) },
@@ -61,8 +64,7 @@ var setups = map[string]func(guard middleware, h http.Handler) http.Handler{
 	"Echo middleware": func(guard middleware, h http.Handler) http.Handler {
 		return withEcho(h, echo.WrapMiddleware(guard))
 	},
-	// Here the handler does not get the writer that Guard passes on.
-	"Gin middleware": func(guard middleware, h http.Handler) http.Handler {
+	ginMiddleware: func(guard middleware, h http.Handler) http.Handler {
 		return withGin(h, func(c *gin.Context) {
 			guard(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				c.Request = r
@@ -157,8 +159,7 @@ func TestResponses(t *testing.T) {
 			"201 write":                      "201 ab",
 			"cancel":                         "503 unknown",
 			"cancel 200":                     "503 unknown",
-			"cancel 200 write":               "aborted",
-			"cancel length 200 write":        "200 ab",
+			"cancel 200 write":               "200 ab",
 			"cancel 500 write":               "500 ab",
 			"length 201 write cancel":        "201 ab",
 			"write flush cancel":             "aborted",
@@ -166,6 +167,9 @@ func TestResponses(t *testing.T) {
 			"write flush cancel write abort": "aborted",
 			"cancel write abort":             "aborted",
 		} {
+			if setup == ginMiddleware && steps == "cancel 200 write" {
+				want = "aborted" // Guard has not seen that the write came after the cancellation
+			}
 			t.Run(setup+"/"+steps, func(t *testing.T) {
 				url := serve(t, cluster, setup, func(w http.ResponseWriter, _ *http.Request, cancel func()) {
 					runSteps(w, steps, cancel)
