@@ -1,10 +1,10 @@
 // Command stored records the data that a release of coordd writes. Its tests check that this tree
 // opens the data of every release with the same content.
 //
-// After adding a release to internal/testkit/releases, run this in the root of the repository, and
-// commit the new archive in testdata:
+// Before a release, when its code is committed, run this in the root of the repository, and commit
+// the new archive in testdata:
 //
-//	go run ./test/stored 0.13
+//	go run ./test/stored 0.14
 //
 // An archive has a data directory of each log store, with a snapshot and later entries, and a
 // backup if the release could write one. A JSON file beside each directory has the replies that
@@ -22,7 +22,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/buildinfo"
 	"github.com/coordd/coordd/internal/testkit/checkout"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/releases"
@@ -35,14 +38,26 @@ func main() {
 	log.SetFlags(0)
 	binary := flag.String("binary", "", "the release's `program`; by default it is built")
 	flag.Parse()
-	i := slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Name == flag.Arg(0) })
+	all := withUntagged(releases.All)
+	i := slices.IndexFunc(all, func(r releases.Release) bool { return r.Name == flag.Arg(0) })
 	if i < 0 || flag.NArg() != 1 {
 		log.Fatal("usage: go run ./test/stored [-binary PROGRAM] RELEASE\n" +
-			"RELEASE must be in internal/testkit/releases.")
+			"RELEASE must be this tree's version, or be in internal/testkit/releases.")
 	}
-	if err := writeArchive(context.Background(), releases.All[i], *binary); err != nil {
+	if err := writeArchive(context.Background(), all[i], *binary); err != nil {
 		log.Fatalf("record release %s: %v", flag.Arg(0), err)
 	}
+}
+
+// withUntagged adds this tree's version to the releases if they lack it. Their table needs the hash
+// of a release, so it cannot list the release that it is part of.
+func withUntagged(tagged []releases.Release) []releases.Release {
+	name := buildinfo.Version[:strings.LastIndex(buildinfo.Version, ".")]
+	if tagged[len(tagged)-1].Name == name {
+		return tagged
+	}
+	untagged := releases.Release{Name: name, Commit: "HEAD", MachineVersion: fsm.NewestVersion}
+	return append(slices.Clone(tagged), untagged)
 }
 
 // archivePath returns the path of a release's archive, relative to this package.
@@ -61,7 +76,7 @@ func writeArchive(ctx context.Context, release releases.Release, binary string) 
 	}
 	defer os.RemoveAll(work)
 	if binary == "" {
-		if binary, err = localcluster.BuildCommit(ctx, release.Name, work); err != nil {
+		if binary, err = localcluster.BuildCommit(ctx, release.Commit, work); err != nil {
 			return err
 		}
 	}

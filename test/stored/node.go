@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
 	"time"
@@ -72,6 +73,26 @@ func send(ctx context.Context, n *localcluster.Node, user, line string) (wire.Va
 		return nil
 	})
 	return reply, errors.Join(err, waitErr)
+}
+
+// post sends a JSON body with an Idempotency-Key, and fails unless the status is 200.
+func post(ctx context.Context, n *localcluster.Node, path, key, body string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		n.Login.HTTPURL(n.HTTPAddr)+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Idempotency-Key", key)
+	response, err := n.Login.HTTPClient(&http.Transport{DisableKeepAlives: true}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("POST %s: %s", path, response.Status)
+	}
+	return nil
 }
 
 // errorCode returns the first word of an error reply, and "" for any other reply.

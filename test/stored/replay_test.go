@@ -55,7 +55,7 @@ func TestLogsReplayToTheRecordedHash(t *testing.T) {
 func forEachDirectory(
 	t *testing.T, test func(t *testing.T, release releases.Release, dir string, want recording),
 ) {
-	for _, release := range releases.All {
+	for _, release := range withUntagged(releases.All) {
 		for _, logStore := range logStores {
 			t.Run(release.Name+"/"+logStore, func(t *testing.T) {
 				t.Parallel()

@@ -39,6 +39,9 @@ func (w *workload) write(prefix string) error {
 	holder, waiter := w.session("holder"), w.session("waiter")
 	w.locks(holder, waiter)
 	w.pool(holder)
+	if w.version >= 15 {
+		w.leaseWithRetryKey()
+	}
 	return w.err
 }
 
@@ -124,6 +127,15 @@ func (w *workload) locks(holder, waiter string) {
 	w.queries(operator, acquire, "LOCK.INFO $job", "LOCK.HISTORY $job", "FENCE.CHECK $job "+token,
 		"LOCK.INFO $lease", "LOCK.INFO $shared", "LOCK.INFO $left", "LOCK.INFO $right",
 		"LOCK.INFO $gpu", "ELECTION.LEADER $boss")
+}
+
+// leaseWithRetryKey takes a lock over HTTP, which alone has retry keys.
+func (w *workload) leaseWithRetryKey() {
+	if w.err == nil {
+		w.err = post(w.ctx, w.node, w.expand("/v1/locks/$keyed/acquire"), "retry-key",
+			`{"owner": "d", "ttl_ms": 86400000}`)
+	}
+	w.queries(operator, "LOCK.INFO $keyed")
 }
 
 func (w *workload) pool(session string) {
