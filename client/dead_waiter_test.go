@@ -134,7 +134,7 @@ func withQueue(t *testing.T, wait waitFunc, test func(*queueTest)) {
 			o.Endpoints = []string{f.follower, strconv.Itoa((q.node + 1) % 3)}
 			o.IgnoreLeader, o.Dialer = true, q.link.dial
 		})
-		defer q.waiting.Close()
+		defer func() { _ = q.waiting.Close() }()
 		q.session = f.session(q.waiting, time.Hour)
 		q.holder = result(f.session(f.other, time.Hour).Lock(t.Context(), "job"))
 		q.subject = q.enqueue(wait, q.waiting, q.session)

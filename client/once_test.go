@@ -30,8 +30,8 @@ func withOnce(t *testing.T, test func(*onceTest)) {
 		o := &onceTest{faultTest: f}
 		o.first = result(f.subject.NewLocker(client.SessionOptions{TTL: onceTTL}))
 		o.second = result(f.other.NewLocker(client.SessionOptions{TTL: onceTTL}))
-		defer o.second.Close(t.Context())
-		defer o.first.Close(t.Context())
+		defer func() { _ = o.second.Close(t.Context()) }()
+		defer func() { _ = o.first.Close(t.Context()) }()
 		test(o)
 	})
 }
@@ -187,7 +187,7 @@ func TestOnceMarksFinishedWorkAtShutdown(t *testing.T) {
 			return nil
 		}))
 		o.wantRan(func(ctx context.Context) {
-			go o.first.Close(o.t.Context())
+			go func() { _ = o.first.Close(o.t.Context()) }()
 			<-ctx.Done()
 		})
 		o.want(client.AlreadyDone, o.second, "0")
@@ -238,7 +238,7 @@ func TestOnceNamesAMissingPermission(t *testing.T) {
 		c := o.clientWith(func(options *client.Options) { options.Username = "least" })
 		defer closeClient(o.t, c)
 		locker := result(c.NewLocker(client.SessionOptions{}))
-		defer locker.Close(o.t.Context())
+		defer func() { _ = locker.Close(o.t.Context()) }()
 		_, err := locker.Once(o.t.Context(), "job", "1", o.succeed)
 		refused, _ := errors.AsType[*client.ServerError](err)
 		if refused == nil || refused.Code != "NOPERM" || o.runs.Load() != 0 ||
@@ -296,7 +296,7 @@ func TestOnceSucceedsOncePerTickThroughFailovers(t *testing.T) {
 			c := o.client()
 			defer closeClient(o.t, c)
 			locker := result(c.NewLocker(client.SessionOptions{TTL: onceTTL}))
-			defer locker.Close(o.t.Context())
+			defer func() { _ = locker.Close(o.t.Context()) }()
 			for tick := range ticks {
 				instances.Go(func() {
 					time.Sleep(time.Duration(tick)*period + time.Duration(i/2)*7*time.Second)

@@ -41,8 +41,9 @@ func (e *HashError) Error() string {
 	return fmt.Sprintf("this node's state differs from its leader's at log index %d (hash %016x "+
 		"here, %016x there): it must not serve; keep its data directory. If a majority still serves, "+
 		"replace this node; otherwise stop all nodes and run coordd recover DIR --data-dir NEW "+
-		"--grant-after DURATION --ignore-hashes, which keeps all entries (see \"State hashes differ\" in "+
-		"docs/operations/troubleshoot.md)", e.Index, e.Local, e.Leader)
+		"--grant-after DURATION --ignore-hashes, which keeps all entries "+
+		"(see \"State hashes differ\" in docs/operations/troubleshoot.md)",
+		e.Index, e.Local, e.Leader)
 }
 
 // IgnoreHashes makes Apply continue where it would fail with a HashError. It is for offline
