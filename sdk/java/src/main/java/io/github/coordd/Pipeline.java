@@ -12,7 +12,7 @@ import java.util.Set;
 
 /** Sends requests in batches on one connection, and repeats them until they are answered. */
 final class Pipeline implements Connection.Listener {
-  private static final int MAX_BATCH = 256;
+  private static final int MAX_BATCH = 128;
 
   /** After this much silence, a connection with waits checks its node. */
   private static final long PROBE_MS = 500;
