@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
@@ -40,10 +41,11 @@ func (t clockTokens) String() string {
 // Set implements flag.Value.
 func (t clockTokens) Set(text string) error {
 	on, err := strconv.ParseBool(text)
-	if err == nil {
-		t.config.TokensFromClock, t.config.SmallTokens = on, !on
+	if err != nil {
+		return errors.New("must be true or false")
 	}
-	return err
+	t.config.TokensFromClock, t.config.SmallTokens = on, !on
+	return nil
 }
 
 // IsBoolFlag lets the flag stand without a value.

@@ -76,7 +76,7 @@ func (s *Set) parseArguments(arguments []string) (operands []string, err error) 
 // parseFlag takes one flag, with its value, off the front of the arguments.
 func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 	word, rest := arguments[0], arguments[1:]
-	name, value, hasValue := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(word, "-"), "-"), "=")
+	name, value, hasValue := splitFlag(word)
 	declared := s.Lookup(name)
 	switch {
 	case declared == nil && (name == "help" || name == "h"):
@@ -88,6 +88,10 @@ func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 		advice := ""
 		if !strings.HasPrefix(word, "--") && !hasValue {
 			advice = "; if " + word + " is a name, put -- before it"
+		}
+		if !hasValue && len(rest) > 0 && s.isUnknownFlag(rest[0]) {
+			// It may be this flag's value, and thus a secret that no error may show.
+			rest = rest[1:]
 		}
 		return rest, s.Refuse(Usagef("there is no flag --%s%s; see coordd %s --help%s",
 			name, cmp.Or(suggestion(name, "--", s.names()), "; remove it"), s.Command.Name, advice))
@@ -110,6 +114,17 @@ func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 	}
 	s.commanded[name] = true
 	return rest, nil
+}
+
+// splitFlag splits a word of the form -NAME, --NAME or --NAME=VALUE.
+func splitFlag(word string) (name, value string, hasValue bool) {
+	return strings.Cut(strings.TrimPrefix(strings.TrimPrefix(word, "-"), "-"), "=")
+}
+
+// isUnknownFlag reports whether the word has the form of a flag, but the set lacks that flag.
+func (s *Set) isUnknownFlag(word string) bool {
+	name, _, _ := splitFlag(word)
+	return strings.HasPrefix(word, "-") && s.Lookup(name) == nil
 }
 
 func (s *Set) parseEnvironment(getenv func(string) string) error {
