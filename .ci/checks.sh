@@ -98,10 +98,10 @@ lint_python() {
   local tools
   tools=$(go env GOPATH)/coordd-tools/python-lint
   [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
-  "$tools/bin/pip" install -q --disable-pip-version-check ruff==0.17.8 mypy==2.5.0
+  "$tools/bin/pip" install -q --disable-pip-version-check ruff==0.17.9 mypy==2.5.0
   "$tools/bin/ruff" check --no-cache examples/{python-lock,services,setups,withdraw,lock-workers}
   "$tools/bin/ruff" format --no-cache --diff examples/{python-lock,services/python}
-  "$tools/bin/mypy" --strict --python-version 3.10 --cache-dir /dev/null examples/python-lock
+  "$tools/bin/mypy" --strict --python-version 3.15 --cache-dir /dev/null examples/python-lock
 }
 
 readonly suite_workers=test/compat/internal/conformance/workers
@@ -150,7 +150,7 @@ lint_template() {
   local tools
   tools=$(go env GOPATH)/coordd-tools/cfn-lint
   [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
-  "$tools/bin/pip" install -q --disable-pip-version-check cfn-lint==1.64.0
+  "$tools/bin/pip" install -q --disable-pip-version-check cfn-lint==1.65.0
   "$tools/bin/cfn-lint" --include-checks I --template deploy/aws/ecs-fargate.yaml
 }
 

@@ -49,7 +49,7 @@ jobs:
         step: ${{ fromJSON(needs.list.outputs.steps) }}
     # .ci/setup installs Debian's packages. Faults of disks and networks need a privileged root.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
@@ -93,7 +93,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26" # the newest patch release, because the standard library is checked too
+          go-version: "1.27" # the newest patch release, because the standard library is checked too
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 

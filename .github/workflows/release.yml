@@ -28,20 +28,20 @@ jobs:
       - run: deploy/verify tag "$GITHUB_REF_NAME"
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26" # the newest patch release, because the program contains its TLS code
+          go-version: "1.27" # the newest patch release, because the program contains its TLS code
           check-latest: true
           cache: false # other workflows can write to the cache
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.10"
+          python-version: "3.15"
       - uses: actions/setup-node@v4
         with:
-          node-version: "20"
+          node-version: "26"
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: "17"
+          java-version: "25"
       - run: deploy/release
       # deploy/release leaves out a lock package that it cannot build, but a release needs all.
       - run: ls dist/*.whl dist/*.tgz dist/*.jar

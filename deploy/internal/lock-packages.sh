@@ -4,18 +4,18 @@
 
 # missing_for_LANGUAGE prints the tools that a package needs, unless they are installed.
 missing_for_python() {
-  python3 -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 10))' 2>/dev/null ||
-    echo 'Python 3.10 or newer with venv'
+  python3 -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))' 2>/dev/null ||
+    echo 'Python 3.15 or newer with venv'
 }
 
 missing_for_node() {
-  { node -e 'process.exit(+(parseInt(process.versions.node) < 20))' && npm --version; } \
-    >/dev/null 2>&1 || echo 'Node.js 20 or newer with npm'
+  { node -e 'process.exit(+(parseInt(process.versions.node) < 26))' && npm --version; } \
+    >/dev/null 2>&1 || echo 'Node.js 26 or newer with npm'
 }
 
 missing_for_java() {
-  { "${JAVA_HOME:+$JAVA_HOME/bin/}javac" --release 17 --version && command -v mvn; } \
-    >/dev/null 2>&1 || echo 'JDK 17 or newer with Maven'
+  { "${JAVA_HOME:+$JAVA_HOME/bin/}javac" --release 25 --version && command -v mvn; } \
+    >/dev/null 2>&1 || echo 'JDK 25 or newer with Maven'
 }
 
 # build_lock_package LANGUAGE VERSION DIST builds in a copy of the package's sources, so that

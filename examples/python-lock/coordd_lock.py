@@ -1,4 +1,4 @@
-"""A coordd lock over HTTP. Copy this file into your project; it needs only Python 3.10.
+"""A coordd lock over HTTP. Copy this file into your project; it needs only Python 3.15.
 
     coordd = Coordd(["http://127.0.0.1:7480", "http://127.0.0.1:7481", "http://127.0.0.1:7482"])
     with coordd.lock("export") as held:

@@ -1,12 +1,12 @@
 module github.com/coordd/coordd/test/api
 
-go 1.26.0
-
-require golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
+go 1.27.0
 
 require (
 	github.com/coordd/coordd v0.0.0
-	golang.org/x/tools v0.54.0 // indirect
+	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 )
+
+require golang.org/x/tools v0.54.0 // indirect
 
 replace github.com/coordd/coordd => ../..

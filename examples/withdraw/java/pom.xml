@@ -6,7 +6,7 @@
       <groupId>io.github.coordd</groupId><artifactId>coordd</artifactId><version>0.14.0</version>
     </dependency>
     <dependency>
-      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.7</version>
+      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>
     </dependency>
   </dependencies>
 </project>

@@ -26,7 +26,7 @@ def test_names_are_distinct_and_in_the_order_of_their_bytes(node: FakeNode) -> N
 
 
 def test_member_of_an_enum_is_sent_as_its_value(node: FakeNode) -> None:
-    class Name(str, enum.Enum):
+    class Name(str, enum.Enum):  # noqa: UP042 - unlike in a StrEnum, str() is not the value
         JOB = "job"
 
     Locker(node.address).once(Name.JOB, Name.JOB, lambda _: None)

@@ -13,7 +13,7 @@ import (
 var (
 	instances = []string{"a", "b"}
 	// redissonVersions has a version for each instance.
-	redissonVersions = []string{"3.45.0", "4.8.0"}
+	redissonVersions = []string{"3.45.0", "4.9.0"}
 )
 
 // install downloads the applications' dependencies, unless it has done so before.

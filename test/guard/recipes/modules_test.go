@@ -86,7 +86,7 @@ func TestGoDocPrograms(t *testing.T) {
 			}
 			p.env = append(p.env, databaseEnv(postgresAddress(t), "guard")...)
 			p.env = append(p.env, "PGOPTIONS=-c search_path=godoc")
-			p.run("get", "github.com/jackc/pgx/v5@v5.13.0")
+			p.run("get", "github.com/jackc/pgx/v5@v5.14.1")
 			p.run("run", ".")
 			openPostgres(t, "UPDATE godoc.coordd_fence SET token = token + 1000000")
 			if output, _ := p.try("run", "."); !strings.Contains(output, "is stale") {

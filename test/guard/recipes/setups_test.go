@@ -64,7 +64,7 @@ func setUpExamples() []guardedExample {
 				pages.WriteFile(0, "queued_lock.py", readSetUp("queued_lock.py")),
 				pages.WriteFile(0, "queued.py", queuedWithdrawal),
 				{Text: "python3 -m venv venv"},
-				{Text: "venv/bin/pip install redis==8.2.1 'psycopg[binary]==3.2.10' " +
+				{Text: "venv/bin/pip install redis==8.2.1 'psycopg[binary]==3.3.11' " +
 					"python-redis-lock==4.0.1"},
 				{Text: "venv/bin/python queued.py", Output: printed},
 			},

@@ -11,13 +11,13 @@ const (
 	psycopg  = "psycopg[binary]==3.3.11"
 	gunicorn = "gunicorn==27.0.1"
 	celery   = "celery==5.7.0"
-	jdbc     = "org.postgresql:postgresql:42.7.7"
+	jdbc     = "org.postgresql:postgresql:42.7.15"
 
 	dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
 )
 
 var nodePackages = []string{
-	"pg@8.23.1", "@types/pg@8.23.1", "@types/node@20.19.43", "typescript@6.0.3",
+	"pg@8.23.1", "@types/pg@8.23.1", "@types/node@26.6.13", "typescript@6.0.3",
 }
 
 func clone(t *testing.T) (dir string) {

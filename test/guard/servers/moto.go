@@ -12,7 +12,7 @@ import (
 )
 
 // packages is what moto needs, by the names and versions of the Python package index.
-const packages = "moto[server]==5.2.1"
+const packages = "moto[server]==5.2.7"
 
 // StartMoto starts moto, which emulates DynamoDB and S3. It is installed into a virtual environment below cache, once.
 func StartMoto(ctx context.Context, group *process.Group, cache string) (*Server, error) {

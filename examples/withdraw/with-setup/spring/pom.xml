@@ -4,7 +4,7 @@
   <dependencies>
     <dependency>
       <groupId>org.springframework.integration</groupId>
-      <artifactId>spring-integration-redis</artifactId><version>7.2.0</version>
+      <artifactId>spring-integration-redis</artifactId><version>7.2.1</version>
     </dependency>
     <dependency>
       <groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId>
@@ -12,10 +12,10 @@
     </dependency>
     <dependency>
       <groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId>
-      <version>4.2.18.Final</version><classifier>linux-x86_64</classifier>
+      <version>4.2.22.Final</version><classifier>linux-x86_64</classifier>
     </dependency>
     <dependency>
-      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.7</version>
+      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>
     </dependency>
   </dependencies>
 </project>

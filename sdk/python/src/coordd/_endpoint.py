@@ -27,7 +27,7 @@ class Endpoint:
         self.addresses.sort(key=lambda known: known == address)
         self._fresh_until = -math.inf
 
-    def resolve(self, loop: Loop, then: Callable[["Endpoint", bool], None]) -> None:
+    def resolve(self, loop: Loop, then: Callable[[Endpoint, bool], None]) -> None:
         """Looks the host up in the background, unless its addresses are fresh.
 
         then learns whether an address is new. The addresses outlast a lookup that fails.

@@ -35,7 +35,7 @@ Hook = Callable[[Event], object]
 
 
 class Events:
-    def __init__(self, engine: "Engine", hook: Hook) -> None:
+    def __init__(self, engine: Engine, hook: Hook) -> None:
         self._engine, self._hook = engine, hook
         self._queue: queue.SimpleQueue[Event | None] = queue.SimpleQueue()
         self._added = self._handled = 0  # each is changed by one thread

@@ -21,7 +21,7 @@ from ._settings import Settings
 class _Entry:
     """A session, and its one acquire. Times are in milliseconds."""
 
-    def __init__(self, cluster: "FakeCluster", id: str, client: str, ttl: float) -> None:
+    def __init__(self, cluster: FakeCluster, id: str, client: str, ttl: float) -> None:
         self.id, self.client, self.ttl = id, client, ttl
         self.names: list[str] = []  # in whose lines it stands
         self.mode, self.limit = "exclusive", 1.0

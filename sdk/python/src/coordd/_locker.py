@@ -22,7 +22,7 @@ CLOSE_POLL_SECONDS = 0.005
 class Held:
     """A granted lock, which the "with" statement returns. Threads may share it."""
 
-    def __init__(self, block: "Block") -> None:
+    def __init__(self, block: Block) -> None:
         self._block = block  # keeps the block from being collected, which would end the hold
 
     @property

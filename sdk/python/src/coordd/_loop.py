@@ -95,7 +95,7 @@ class Loop:
                 key.fileobj.close()  # type: ignore[attr-defined]
         self._waker.close()
 
-    def add_timer(self, timer: "Timer") -> None:
+    def add_timer(self, timer: Timer) -> None:
         # Most timers are stopped long before they are due.
         if len(self._timers) >= self._compact_at:
             self._timers.sort()
@@ -103,7 +103,7 @@ class Loop:
             self._compact_at = 2 * len(self._timers) + 128
         heapq.heappush(self._timers, (timer.due, next(self._order), timer))
 
-    def _pop_timer(self) -> "Timer | None":
+    def _pop_timer(self) -> Timer | None:
         queued_for, _, timer = heapq.heappop(self._timers)
         if queued_for != timer.queued_for:  # an entry for an earlier time has replaced this one
             return None

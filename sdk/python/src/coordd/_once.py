@@ -52,7 +52,7 @@ class Once:
         )
         self._mark_claim.is_mark = True
 
-    def finish(self, job: Hold, wake: Callable[[], None]) -> "Marker":
+    def finish(self, job: Hold, wake: Callable[[], None]) -> Marker:
         """Starts to mark the work that has returned, or raises the loss of its lock."""
         if loss := job.loss_to_raise():
             raise loss
@@ -87,7 +87,7 @@ class Marker:
         try:
             if not attempt.can_enter():
                 return
-        except (LockBusy, LockLost):
+        except LockBusy, LockLost:
             pass  # the mark outlasts the hold that has set it
         except CoorddError as error:
             if isinstance(error, Unavailable) and _time.now() < self._until:

@@ -29,7 +29,7 @@ class Holder:
 class Query:
     """The caller's methods never block. wake is called when the query has ended."""
 
-    def __init__(self, engine: "Engine", name: str, wake: Callable[[], None]) -> None:
+    def __init__(self, engine: Engine, name: str, wake: Callable[[], None]) -> None:
         self._engine, self._pipeline, self._wake = engine, engine.acquires[0], wake
         self._command: Command = ("LOCK.INFO", name, "BRIEF")
         self._problem = f"cannot read the lock {name!r}"

@@ -149,7 +149,7 @@ class Settings:
             context = _standard_context()
             try:
                 context.load_verify_locations(cadata=self._authorities)
-            except (ssl.SSLError, ValueError):
+            except ssl.SSLError, ValueError:
                 problem = "the file contains no PEM certificate, or a damaged one"
                 raise self._error("tls_ca", problem) from None
         certificate, key = self._values.get("client_cert"), self._values.get("client_key")

@@ -2,7 +2,6 @@
 
 import asyncio
 import math
-import sys
 import weakref
 from collections import deque
 from collections.abc import Callable
@@ -64,14 +63,13 @@ class Watcher(TaskSleeper):
     close an abandoned generator.
     """
 
-    def __init__(self, task: "asyncio.Task[object]") -> None:
+    def __init__(self, task: asyncio.Task[object]) -> None:
         super().__init__()
         self._task = weakref.ref(task)
         self._hold: Hold | None = None  # while the block runs
         self._deadline: asyncio.TimerHandle | None = None  # in case the engine is stalled
         self._has_cancelled = False
-        if sys.version_info >= (3, 11):
-            self._earlier_cancels = task.cancelling()
+        self._earlier_cancels = task.cancelling()
 
     def watch(self, hold: Hold) -> None:
         self._hold, self._deadline = hold, self._wake_after(hold.safe_seconds())
@@ -87,10 +85,7 @@ class Watcher(TaskSleeper):
         if not (task := self._task()):
             return False
         task.remove_done_callback(self._on_task_done)
-        if sys.version_info >= (3, 11):
-            return has_cancelled and task.uncancel() <= self._earlier_cancels
-        else:
-            return has_cancelled
+        return has_cancelled and task.uncancel() <= self._earlier_cancels
 
     def _on_change(self) -> None:
         super()._on_change()

@@ -22,7 +22,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads certificates and keys in the PEM format, for which Java 17 has no API. */
+/** Reads certificates and keys in the PEM format, for which Java has only a preview API. */
 final class Pem {
   private static final String BODY = "-----([A-Za-z0-9+/\\s]+)[=\\s]*-----END";
   private static final Pattern CERTIFICATE =

@@ -38,7 +38,8 @@ class SettingsTest {
   }
 
   @ParameterizedTest
-  @CsvSource(delimiter = '|', textBlock = """
+  @CsvSource(delimiter = '|', textBlock =
+      """
       ' a:1 , b:65535,\r'                | a:1 b:65535     | ''
       [::1]:7379,:7380                   | ::1:7379 localhost:7380 | ''
       redis://my_db                      | my_db:6379      | ''
