@@ -128,7 +128,9 @@ check_java_package() {
   cp -r "$suite_workers/java" "$project/src/main"
   cp "$rehearsal_programs/App.java" examples/services/java/*.java "$project/src/main/java"
   cp -r test/guard/sdk/testdata "$project/src/main/java"
-  mvn --batch-mode --quiet --file "$project" checkstyle:check
+  # These are programs of single files, which need no package.
+  mvn --batch-mode --quiet --file "$project" checkstyle:check \
+    -Dcheckstyle.violation.ignore=PackageDeclaration
   rm -r "$project"
 }
 

@@ -34,7 +34,7 @@ func TestS23_CancelDuringReconnectRemovesWaiter(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		cancel()
-		<-done
+		<-done //nolint:errcheck // the canceled call only has to end
 		time.Sleep(5 * time.Second)
 		stillHeld(t, cluster, "job")
 	})

@@ -40,7 +40,7 @@ func TestDocsConnectWithTLS(t *testing.T) {
 	go func() { served <- server.Serve(listener) }()
 	defer func() {
 		must(server.Shutdown(context.Background()))
-		<-served
+		<-served //nolint:errcheck // Serve always returns an error
 	}()
 
 	setVariables(t, "USER=app PASSWORD=secret ENDPOINTS="+listener.Addr().String())

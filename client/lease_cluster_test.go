@@ -19,8 +19,9 @@ func TestContendedLeaseKeepsGranting(t *testing.T) {
 		var granted, used atomic.Int64
 		var callers sync.WaitGroup
 		callers.Go(func() {
-			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"job:hot"}}) {
-				if event.Type == "began" {
+			hot := client.WatchOptions{Names: []string{"job:hot"}}
+			for event, err := range f.other.Watch(running, hot) {
+				if err == nil && event.Type == "began" {
 					granted.Add(1)
 				}
 			}

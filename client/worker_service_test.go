@@ -51,6 +51,7 @@ func TestRunHandsOverAfterWorkReturns(t *testing.T) {
 			t.Errorf("Run returned %v after its context ended", err)
 		}
 		want(0, 64)
+		//nolint:errcheck // Run only has to end
 		go func() { <-results }() // the second one ends with its client
 	})
 }

@@ -95,7 +95,7 @@ func TestLeaderSurvivesTransferToDeadNode(t *testing.T) {
 		if took := time.Since(start); took > time.Second {
 			t.Errorf("a write took %s", took)
 		}
-		<-transferred
+		<-transferred //nolint:errcheck // the transfer only has to end
 		time.Sleep(10 * time.Second)
 		if err := node.Err(); err != nil {
 			t.Errorf("two of three nodes are well, and the leader ended itself: %v", err)

@@ -200,6 +200,7 @@ func TestFirstConnectionPrefersNewAnswer(t *testing.T) {
 			defer cancel()
 			var got []string
 			began := time.Now()
+			//nolint:errcheck // an endpoint without an address adds nothing to got
 			for target := range NewList(resolver, []string{"db:1"}).Round(ctx, c.first) {
 				if got == nil && time.Since(began) != c.took {
 					t.Errorf("%s: the first target took %v, want %v", name, time.Since(began), c.took)

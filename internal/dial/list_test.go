@@ -22,7 +22,10 @@ func TestRoundUsesAnswersThatArriveDuringIt(t *testing.T) {
 		list := NewList(resolver, []string{"a:1", "b:1", "c:1"})
 		time.Sleep(time.Until(moved))
 		var tried []string
-		for target := range list.Round(t.Context(), false) {
+		for target, err := range list.Round(t.Context(), false) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			tried = append(tried, target.ips...)
 			time.Sleep(time.Second)
 			list.Pass(target.Name)

@@ -147,7 +147,7 @@ func TestEndlessTransferIsFatal(t *testing.T) {
 			t.Fatalf("a rejected command has outcome %d", r.Outcome)
 		}
 		select {
-		case <-failed:
+		case <-failed: //nolint:errcheck // any failure ends the test
 			return
 		default:
 			b.time.advance(100 * time.Millisecond)

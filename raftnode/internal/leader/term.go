@@ -175,6 +175,7 @@ func passBarrier(ctx context.Context, config *Config) error {
 	case <-ctx.Done():
 		// Raft never resolves a barrier that is still queued when it stops, so give it time to commit,
 		// or to fail with the leader's lease.
+		//nolint:errcheck // the term ends whatever the result of the barrier
 		syncutil.WaitFor(2*config.ElectionTimeout, func() { <-passed })
 		return ctx.Err()
 	}

@@ -285,6 +285,6 @@ func TestCheckFailsDuringShutdownDelay(t *testing.T) {
 	c := startCluster(t)
 	stopped := make(chan error)
 	go func() { stopped <- c.nodes[1].Stop(t.Context()) }()
-	t.Cleanup(func() { <-stopped })
+	t.Cleanup(func() { <-stopped }) //nolint:errcheck // Stop only has to end
 	c.awaitCheck(regexp.QuoteMeta(c.hosts[1]) + ":7580: it is shutting down")
 }

@@ -245,7 +245,7 @@ func (r *electRequest) campaignAlone(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil // Ctrl-C while it waited
 		}
-		<-observed
+		<-observed //nolint:errcheck // the error of the campaign is the cause
 		return err
 	}
 	select {
