@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,6 +68,9 @@ func sourceTexts(t *testing.T) map[string]bool {
 		ast.Inspect(file, func(node ast.Node) bool {
 			text, constant := stringConstant(node)
 			summary := file.Name.Name == "redissyntax" && isCommandRow(node)
+			if usesUnicodeTables(node) {
+				t.Errorf("%s formats text with the Unicode tables of Go; use quote", path)
+			}
 			if constant && strings.Contains(text, " ") {
 				texts[strconv.Quote(text)] = true
 			}
@@ -79,6 +83,19 @@ func sourceTexts(t *testing.T) map[string]bool {
 	}
 	return texts
 }
+
+// usesUnicodeTables reports whether node escapes or classifies characters in a way that changes
+// with the version of Go.
+func usesUnicodeTables(node ast.Node) bool {
+	if name, is := node.(*ast.SelectorExpr); is {
+		return unicodeName.MatchString(types.ExprString(name))
+	}
+	text, _ := stringConstant(node)
+	return strings.Contains(text, "%q") || strings.Contains(text, "%#v")
+}
+
+var unicodeName = regexp.MustCompile(
+	`^(unicode\.\w+|strconv\.((Append)?Quote(Rune)?(ToGraphic)?|IsPrint|IsGraphic))$`)
 
 // stringConstant joins literals, so that wrapping a line changes nothing.
 func stringConstant(node ast.Node) (text string, ok bool) {
