@@ -97,7 +97,7 @@ lint_modules() {
 lint_python() {
   local tools
   tools=$(go env GOPATH)/coordd-tools/python-lint
-  [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
+  [ "$("$tools/bin/python" -V 2>&1)" = "$(python3 -V)" ] || python3 -m venv --clear "$tools"
   "$tools/bin/pip" install -q --disable-pip-version-check ruff==0.17.9 mypy==2.5.0
   "$tools/bin/ruff" check --no-cache examples/{python-lock,services,setups,withdraw,lock-workers}
   "$tools/bin/ruff" format --no-cache --diff examples/{python-lock,services/python}
@@ -151,7 +151,7 @@ check_python_package() {
 lint_template() {
   local tools
   tools=$(go env GOPATH)/coordd-tools/cfn-lint
-  [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
+  [ "$("$tools/bin/python" -V 2>&1)" = "$(python3 -V)" ] || python3 -m venv --clear "$tools"
   "$tools/bin/pip" install -q --disable-pip-version-check cfn-lint==1.65.0
   "$tools/bin/cfn-lint" --include-checks I --template deploy/aws/ecs-fargate.yaml
 }

@@ -21,7 +21,7 @@ func Prepare(ctx context.Context, folder string) (*Tools, error) {
 		if _, err := exec.LookPath(program); err != nil {
 			return nil, &foreign.Missing{
 				Language: "openapi",
-				Reason:   program + " is not installed (Debian: python3-venv, default-jdk, maven)",
+				Reason:   program + " is not installed (run .ci/setup python java)",
 			}
 		}
 	}

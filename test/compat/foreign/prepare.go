@@ -98,13 +98,13 @@ func (w *Workshop) python() string {
 func (w *Workshop) preparePython(ctx context.Context) error {
 	system, err := exec.LookPath("python3")
 	if err != nil {
-		return &Missing{Python, "python3 is not installed (Debian: apt-get install python3 python3-venv)"}
+		return &Missing{Python, "python3 is not installed (run .ci/setup python)"}
 	}
 	folder := w.folder(Python)
 	needed := filepath.Join(folder, "requirements.txt")
 	return Once(needed, filepath.Join(folder, ".venv", "prepared"), func() error {
 		if err := Run(ctx, folder, system, "-m", "venv", "--clear", ".venv"); err != nil {
-			return &Missing{Python, "python3 -m venv failed (Debian: apt-get install python3-venv): " + err.Error()}
+			return &Missing{Python, "python3 -m venv failed (run .ci/setup python): " + err.Error()}
 		}
 		return Run(ctx, folder, w.python(), "-m", "pip", "install", "--quiet",
 			"--disable-pip-version-check", "-r", "requirements.txt")
@@ -114,7 +114,7 @@ func (w *Workshop) preparePython(ctx context.Context) error {
 func (w *Workshop) prepareNode(ctx context.Context) error {
 	for _, tool := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return &Missing{Node, tool + " is not installed (Debian: apt-get install nodejs npm; version 18 or later)"}
+			return &Missing{Node, tool + " is not installed (run .ci/setup node)"}
 		}
 	}
 	folder := w.folder(Node)
@@ -128,7 +128,7 @@ func (w *Workshop) prepareNode(ctx context.Context) error {
 func (w *Workshop) prepareJava(ctx context.Context) error {
 	for _, tool := range []string{"java", "javac", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return &Missing{Java, tool + " is not installed (Debian: apt-get install default-jdk maven)"}
+			return &Missing{Java, tool + " is not installed (run .ci/setup java)"}
 		}
 	}
 	folder := w.folder(Java)

@@ -13,11 +13,8 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from . import _time
-
-_T = TypeVar("_T")
 
 
 class Loop:
@@ -45,11 +42,11 @@ class Loop:
             with suppress(OSError):  # a full socket wakes the thread too
                 self._waker.send(b"\0")
 
-    def run_apart(self, call: Callable[[], _T], then: Callable[[_T | Exception], None]) -> None:
+    def run_apart[T](self, call: Callable[[], T], then: Callable[[T | Exception], None]) -> None:
         """Runs a call that may block on a thread of its own, and passes its outcome to then."""
 
         def run() -> None:
-            outcome: _T | Exception
+            outcome: T | Exception
             try:
                 outcome = call()
             except Exception as error:
