@@ -26,7 +26,10 @@ func TestFormats(t *testing.T) {
 		{"$-1\r\n", "(nil)\n", "\n", "null"},
 		{"_\r\n", "(nil)\n", "\n", "null"},
 		{"$2\r\nme\r\n", "\"me\"\n", "me\n", `"me"`},
-		{"$7\r\na\"\\\n\x01\xffb\r\n", "\"a\\\"\\\\\\n\\x01\\xffb\"\n", "a\"\\\n\x01\xffb\n", `"a\"\\\n\u0001` + "\ufffdb\""},
+		{
+			"$7\r\na\"\\\n\x01\xffb\r\n", "\"a\\\"\\\\\\n\\x01\\xffb\"\n", "a\"\\\n\x01\xffb\n",
+			`"a\"\\\n\u0001` + "\ufffdb\"",
+		},
 		{"$3\r\n<&>\r\n", "\"<&>\"\n", "<&>\n", `"<&>"`},
 		{"-ERR no\r\n", "(error) ERR no\n", "ERR no\n", `{"error":"ERR no"}`},
 		{"#t\r\n", "(true)\n", "true\n", "true"},
