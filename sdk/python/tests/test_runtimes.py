@@ -8,14 +8,15 @@ import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, nullcontext
 from pathlib import Path
+from types import FrameType
 
 import pytest
 from conftest import FakeNode, eventually, write_certificate
 
 import coordd.asyncio
-from coordd import Locker, LockLost, Unavailable, _sleeper, _tasks
+from coordd import LockBusy, Locker, LockLost, Unavailable, _sleeper, _tasks
 
 PATCHES = {
     "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
@@ -195,6 +196,39 @@ except coordd.LockerClosed:
     result = run(patch, program)
     assert (result.returncode, result.stdout) == (0, "refused\n"), result.stderr
     assert "Traceback" not in result.stderr
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+@pytest.mark.parametrize("is_async", [False, True])
+def test_finished_block_runs_no_finalizer(node: FakeNode, is_async: bool, is_busy: bool) -> None:
+    """Python ignores what a signal handler raises in a finalizer, so a Ctrl-C would be lost."""
+    if is_busy:
+        node.script["LOCK.ACQUIRE"] = [b"-HELD by another client\r\n"]
+    calls: list[str] = []
+
+    def record(frame: FrameType, event: str, _: object) -> None:
+        is_ours = frame.f_globals.get("__package__") == "coordd"
+        if is_ours and event == "call" and frame.f_code.co_name == "__del__":
+            calls.append(frame.f_code.co_qualname)
+
+    def cycle() -> None:
+        with locker.lock("a", wait=0):
+            pass
+
+    async def async_cycle() -> None:
+        async with async_locker.lock("a", wait=0):
+            pass
+
+    locker, async_locker = Locker(node.address), coordd.asyncio.Locker(node.address)
+    gc.collect()
+    sys.setprofile(record)
+    try:
+        with pytest.raises(LockBusy) if is_busy else nullcontext():
+            asyncio.run(async_cycle()) if is_async else cycle()
+        gc.collect()
+    finally:
+        sys.setprofile(None)
+    assert calls == []
 
 
 def test_exit_waits_for_a_slow_hook(node: FakeNode) -> None:

@@ -177,14 +177,32 @@ class Block:
         except IndexError:
             raise RuntimeError('call lock or permit again for each "with" statement') from None
         self.hold = Hold(self._locker._engine(), claim, wake)
+        self._finalizer = _Finalizer(self.hold)
         return self.hold
+
+    def _end(self) -> None:
+        self.hold.end()
+        # Python ignores what a signal handler raises during __del__, so a finalizer that ran after
+        # each block would sometimes lose a Ctrl-C. Only a class without the method runs no code.
+        self._finalizer.__class__ = _Inactive  # type: ignore[assignment]
+
+
+class _Inactive:
+    pass
+
+
+class _Finalizer:
+    """Ends the hold of a block that is collected without having ended it."""
+
+    def __init__(self, hold: Hold) -> None:
+        self._hold = hold
 
     def __del__(self) -> None:
         # An exception from a signal handler can skip even the first line of __exit__. But the block
         # may also be in a generator, whose cleanup runs later in this collection or in a task. An
         # object that is created now is destroyed only after that.
-        if hasattr(self, "hold") and not self.hold.has_ended():
-            self._ender = _Ender(self.hold)
+        if hasattr(self, "_hold") and not self._hold.has_ended():
+            self._ender = _Ender(self._hold)
 
 
 class _Ender:

@@ -168,9 +168,9 @@ class _ThreadBlock(Block):
 
     def _leave(self) -> None:
         try:
-            self.hold.end()
+            self._end()
         except BaseException:  # from a signal handler
-            self.hold.end()
+            self._end()
             raise
         if can_wait():
             self._sleeper.sleep(self.hold.has_ended, RELEASE_SECONDS)

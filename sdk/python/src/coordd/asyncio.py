@@ -174,7 +174,7 @@ class _TaskBlock(Block):
             watcher.watch(hold)
             return Held(self)
         except BaseException as error:
-            hold.end()
+            self._end()
             if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
                 await watcher.sleep(hold.has_ended, RELEASE_SECONDS)
             raise
@@ -186,7 +186,7 @@ class _TaskBlock(Block):
         try:
             loss = self.hold.loss_to_raise()
         finally:
-            self.hold.end()
+            self._end()
         is_ours = self.watcher.stop_watching() and isinstance(error, asyncio.CancelledError)
         if not isinstance(error, GeneratorExit):
             await self.watcher.sleep(self.hold.has_ended, RELEASE_SECONDS)
