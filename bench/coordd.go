@@ -104,10 +104,14 @@ func onCoordd(
 }
 
 // redislockCycle spreads clients over the addresses.
-func redislockCycle(_ context.Context, p *plan, to endpoints) (cycle, error) {
+func redislockCycle(ctx context.Context, p *plan, to endpoints) (cycle, error) {
 	var lockers []*redislock.Client
 	for _, address := range to.addresses {
-		lockers = append(lockers, redislock.New(connect(address, to.login, p)))
+		pool, err := connect(ctx, address, to.login, p)
+		if err != nil {
+			return nil, err
+		}
+		lockers = append(lockers, redislock.New(pool))
 	}
 	options := &redislock.Options{RetryStrategy: redislock.LinearBackoff(pollInterval)}
 	return func(ctx context.Context, client int, lock string) error {
@@ -119,12 +123,23 @@ func redislockCycle(_ context.Context, p *plan, to endpoints) (cycle, error) {
 	}, nil
 }
 
-// connect opens a pool with one connection per client.
-func connect(address string, login localcluster.Login, p *plan) *redis.Client {
-	return redis.NewClient(&redis.Options{
+// connect opens a pool with one connection per client. It opens them all now, because their TLS
+// handshakes can take longer than a turn.
+func connect(
+	ctx context.Context, address string, login localcluster.Login, p *plan,
+) (*redis.Client, error) {
+	pool := redis.NewClient(&redis.Options{
 		Addr: address, PoolSize: p.mostClients(),
 		TLSConfig: login.TLS, Username: login.User, Password: login.Password,
 	})
+	for range p.mostClients() {
+		conn := pool.Conn()
+		defer conn.Close() //nolint:errcheck // it only returns the connection to the pool
+		if err := conn.Ping(ctx).Err(); err != nil {
+			return nil, err
+		}
+	}
+	return pool, nil
 }
 
 // dial connects the Go client to the address with this index, with the others as fallbacks.

@@ -92,7 +92,11 @@ func redsyncOn(
 			if err != nil {
 				return nil, err
 			}
-			pools = append(pools, redsyncgoredis.NewPool(connect(address, servers.files.App, p)))
+			pool, err := connect(ctx, address, servers.files.App, p)
+			if err != nil {
+				return nil, err
+			}
+			pools = append(pools, redsyncgoredis.NewPool(pool))
 		}
 		locks := redsync.New(pools...)
 		return served(servers.nodes, func(ctx context.Context, _ int, lock string) error {

@@ -32,7 +32,11 @@ func startReplicatedRedis(ctx context.Context, p *plan, place *workplace) (syste
 			return nil, err
 		}
 	}
-	pool, release := connect(primary, servers.files.App, p), redis.NewScript(compareAndDelete)
+	pool, err := connect(ctx, primary, servers.files.App, p)
+	if err != nil {
+		return nil, err
+	}
+	release := redis.NewScript(compareAndDelete)
 	if err := awaitReplicas(ctx, pool, replicas); err != nil {
 		return nil, err
 	}
