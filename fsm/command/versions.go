@@ -14,6 +14,9 @@ const VersionStoredReads = versions.Continuity
 // after it.
 const VersionLateCommands = versions.LateCommands
 
+// VersionJobs is machine version 16, which has the rules that came after release 0.14.
+const VersionJobs = versions.Jobs
+
 // introduce registers a kind that a later machine version added. Older machines would stop at an
 // entry that contains it, so nodes do not propose it until the cluster has that version.
 func introduce[T Op, P fields[T]](

@@ -33,6 +33,7 @@ var All = []Release{
 	{"0.11", "f4ed23f3", 14},
 	{"0.12", "d662c664", 14},
 	{"0.13", "9cac87bb", 14},
+	{"0.14", "1e338d2e", 15},
 }
 
 // Last returns the newest release.
