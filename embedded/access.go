@@ -40,6 +40,11 @@ func (c *Config) access() (a accessSettings, err error) {
 	if a.users, err = c.userSources().Read(resp.Catalog()); err != nil {
 		return a, err
 	}
+	// A failed template leaves such a file, so no other setting may turn it into open access.
+	if c.UsersFile != "" && len(a.users) == 0 {
+		return a, options.Configf("--users-file %s names no user, so every client would be an "+
+			"operator; add the line operator NAME:PASSWORD, or remove the setting", c.UsersFile)
+	}
 	if c.TLSCert == "" {
 		return a, nil
 	}

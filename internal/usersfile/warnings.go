@@ -19,9 +19,6 @@ func (s Sources) Warn(logger *slog.Logger) {
 	if err != nil {
 		return // readFile reports it
 	}
-	if users, err := s.parse(); err == nil && len(users) == 0 {
-		logger.Warn("the users file names no user, so clients need no password", "file", s.File)
-	}
 	for i, line := range strings.Split(content, "\n") {
 		if reason := ambiguityOf(strings.TrimSpace(line)); reason != "" {
 			logger.Warn("a line of the users file may not mean what you intend",

@@ -66,19 +66,21 @@ func (r accessRow) path() string {
 // testNode holds the addresses of a node started by Run.
 type testNode struct{ redis, http string }
 
-// serveUsers runs a node with the given users file until the test ends.
+// serveUsers runs a node until the test ends, with a users file unless users is empty.
 func serveUsers(t testing.TB, users string, log io.Writer, more ...string) testNode {
 	t.Helper()
 	dir := t.TempDir()
-	file := filepath.Join(dir, "users")
-	if err := os.WriteFile(file, []byte(users), 0o600); err != nil {
-		t.Fatal(err)
+	if users != "" {
+		file := filepath.Join(dir, "users")
+		if err := os.WriteFile(file, []byte(users), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		more = append([]string{"--users-file", file}, more...)
 	}
 	const free = "127.0.0.1:0"
 	arguments := append([]string{
 		"--json", "--data-dir", filepath.Join(dir, "data"), "--bootstrap-expect", "1",
 		"--redis-addr", free, "--http-addr", free, "--peer-addr", free, "--gossip-addr", "off",
-		"--users-file", file,
 	}, more...)
 	ctx, cancel := context.WithCancel(context.Background())
 	read, write := io.Pipe()
