@@ -3,6 +3,7 @@ package identity
 import (
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -97,6 +98,9 @@ func (c *Cluster) findSilentOf(ctx context.Context, entry string) (silent []stri
 	if len(addresses) == 0 {
 		return []string{entry}
 	}
+	if !slices.Contains(addresses, entry) { // the entry is a name
+		addresses = c.withoutOwnLoopback(ctx, entry, addresses)
+	}
 	answered := make([]bool, len(addresses))
 	var calls sync.WaitGroup
 	for i, address := range addresses {
@@ -140,6 +144,34 @@ func (c *Cluster) resolveListed(ctx context.Context, entry string) (addresses []
 		addresses = append(addresses, net.JoinHostPort(ip, port))
 	}
 	return addresses
+}
+
+// withoutOwnLoopback removes the addresses of a name that stand for this node although it may not
+// listen there: those on loopback with its own port. Debian maps a machine's name to 127.0.1.1. A
+// node that is itself on loopback keeps them, because other members can be there.
+func (c *Cluster) withoutOwnLoopback(ctx context.Context, entry string, all []string) []string {
+	own := c.config.Self().Address
+	if c.gossip != nil {
+		own = c.gossip.Address()
+	}
+	_, ownPort, _ := net.SplitHostPort(own)
+	others := slices.DeleteFunc(slices.Clone(all), func(address string) bool {
+		return isLoopback(address) && strings.HasSuffix(address, ":"+ownPort)
+	})
+	if len(others) == len(all) || entry == own {
+		return others
+	}
+	for _, address := range c.resolveListed(ctx, own) {
+		if !isLoopback(address) {
+			return others
+		}
+	}
+	return all
+}
+
+func isLoopback(address string) bool {
+	parsed, err := netip.ParseAddrPort(address)
+	return err == nil && parsed.Addr().IsLoopback()
 }
 
 // answers reports whether a node answers at an address of the list to join.
