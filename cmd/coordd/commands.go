@@ -83,6 +83,7 @@ func init() {
 		}},
 		{"Other", []subcommand{
 			{"completion", completionCommand.Summary, runCompletion},
+			{"idle", idleCommand.Summary, runIdle},
 			{"version", versionCommand.Summary, runVersion},
 		}},
 	}

@@ -80,6 +80,8 @@ Resources:
         - Name: coordd
           Image: {Ref: Image}
           Essential: true
+          DependsOn:
+            - {ContainerName: image-check, Condition: SUCCESS}
           # The node derives the limit of its state from that of the container.
           Memory: 4096
           ReadonlyRootFilesystem: true
@@ -101,8 +103,7 @@ Resources:
             # A stopping voter waits this long for a task that takes its vote, and then needs up to
             # 10 s more. Fargate allows no longer StopTimeout.
             - {Name: COORDD_HANDOVER_TIMEOUT, Value: 100s}
-            # The health check fails until the node has been ready once. It is a variable, because
-            # an image of release 0.13 would refuse the flag.
+            # The health check fails until the node has been ready once.
             - {Name: COORDD_READY_FILE, Value: /var/lib/coordd/was-ready}
           StopTimeout: 120
           # ECS ends a task whose gate has waited this long. Fargate allows no more.
@@ -125,16 +126,26 @@ Resources:
               awslogs-stream-prefix: node
               mode: non-blocking
         # ECS may ignore health during the grace period, but it stops an old task only for a new
-        # one that runs. This container keeps its task pending until the node is healthy, and then
-        # exits. A pending task is not in DNS, so the tasks of a new cluster must not wait.
+        # one that runs. This container keeps its task pending until the node is healthy. A pending
+        # task is not in DNS, so the tasks of a new cluster must not wait.
         - Name: gate
           Image: {Ref: Image}
-          Essential: false
-          Command: [version]
+          # After StartTimeout, the ECS agent would run the task without a container that is not
+          # essential. An essential one must never exit, because that ends the task.
+          Essential: true
+          Command: [idle]
+          RestartPolicy: {Enabled: true, RestartAttemptPeriod: 60}
           ReadonlyRootFilesystem: true
           DependsOn:
             - ContainerName: coordd
               Condition: {Fn::If: [CreatesCluster, START, HEALTHY]}
+        # With an image that lacks the gate's command, a task would end just after it has begun to
+        # run, when ECS may already be stopping an old one. This ends it before its node starts.
+        - Name: image-check
+          Image: {Ref: Image}
+          Essential: false
+          Command: [idle, --help]
+          ReadonlyRootFilesystem: true
 
   Service:
     Type: AWS::ECS::Service

@@ -17,7 +17,8 @@
 // one variable. The address of an ended instance is silent. The variables, the version of the
 // bundle, the timeouts, both health checks, the gate that keeps a new task pending, and the TTL of
 // the records come from the template in deploy/aws. HAProxy stands in for the load balancer. The
-// model follows the documentation of AWS, and has not been compared with AWS itself.
+// model follows the documentation of AWS and the source of its ECS agent, and has not been compared
+// with AWS itself.
 //
 // Throughout a case, coordd lock, a Redis client behind the balancer, a Locker, an election and two
 // gossiping workers hold locks, and a rival tries to take them. A case fails if a lock is lost, a

@@ -3,39 +3,48 @@
 package platform
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/process"
 )
 
 // ECS keeps a task pending while one of its containers waits for another. It publishes the address
 // of a task, and counts it in a deploy, only when the task runs.
 
+// gateStopTimeout is the default of ECS.
+const gateStopTimeout = 30 * time.Second
+
 // isGated reports whether a task that starts now is pending until its node is healthy.
 func (s *service) isGated() bool {
-	return !s.balanced && slices.ContainsFunc(s.template.dependencies, func(d dependency) bool {
-		return d.ContainerName == s.template.container.Name && s.evaluate(d.Condition) == "HEALTHY"
+	return !s.balanced && slices.ContainsFunc(s.template.gate.DependsOn, func(d dependency) bool {
+		return s.evaluate(d.Condition) == "HEALTHY"
 	})
 }
 
-// launchTasks starts instances, and returns those that ECS would consider running. It ends the
-// others when their start timeout has passed.
+// launchTasks starts instances, and returns those that ECS would consider running. When the start
+// timeout has passed, AWS's published agent gives up the gate. That ends the task only if the gate
+// is essential (handleTerminalDependencyError in aws/amazon-ecs-agent).
 func (s *service) launchTasks(n int) (running []*instance) {
-	if !s.isGated() {
+	if s.balanced {
 		return s.launch(n)
 	}
 	var pending []*instance
 	for range n {
-		pending = append(pending, s.newInstance())
+		i := s.newInstance()
+		s.checkImage(i)
+		pending = append(pending, i)
 	}
 	s.start(pending...)
 	deadline := time.Now().Add(seconds(s.template.container.StartTimeout))
-	for len(pending) > 0 && time.Now().Before(deadline) {
-		time.Sleep(time.Second / 4)
+	for ; len(pending) > 0 && time.Now().Before(deadline); time.Sleep(time.Second / 4) {
 		for _, i := range pending {
-			if i.healthy.Load() {
-				s.logf("%s is healthy, and its task runs", i)
+			if !s.isGated() || i.healthy.Load() {
+				s.logf("the task of %s runs", i)
+				s.startGate(i)
 				s.publish(i)
 				running = append(running, i)
 			}
@@ -43,12 +52,60 @@ func (s *service) launchTasks(n int) (running []*instance) {
 		pending = without(pending, running...)
 	}
 	for _, i := range pending {
-		s.logf("%s is still pending: %v", i, s.readyz(i))
+		s.logf("the gate of %s has timed out: %v", i, s.readyz(i))
+		if !s.template.gate.Essential {
+			s.publish(i)
+			running = append(running, i)
+		}
 	}
-	if len(pending) > 0 {
+	if pending = without(pending, running...); len(pending) > 0 {
 		s.stop(pending...)
 	}
 	return running
+}
+
+// startSidecar starts a container that has none of the template's variables.
+func (s *service) startSidecar(i *instance, container sidecar) (started *process.Process) {
+	bare := &instance{name: i.name, root: i.root, environment: s.template.imageEnvironment}
+	words := s.inContainer(bare, append([]string{"/coordd"}, container.Command...)...)
+	must(s.t, s.network.Inside(i.name, func() (err error) {
+		started, err = s.processes.Start(process.Spec{
+			Name: "sidecar-" + container.Name + "-" + i.name, Path: words[0], Args: words[1:],
+		})
+		return err
+	}))
+	return started
+}
+
+// checkImage runs the containers that must succeed before the node starts.
+func (s *service) checkImage(i *instance) {
+	for _, check := range s.template.checks {
+		ctx, cancel := context.WithTimeout(s.ctx, timeout)
+		err := s.startSidecar(i, check).Wait(ctx)
+		cancel()
+		if err != nil {
+			s.t.Fatalf("ECS would end the task of %s before its node starts: %v", i, err)
+		}
+	}
+}
+
+// startGate runs the gate. The agent ends a task whose essential container has exited.
+func (s *service) startGate(i *instance) {
+	gate := s.startSidecar(i, s.template.gate)
+	ctx, unwatch := context.WithCancel(s.ctx)
+	i.stopGate = func() {
+		unwatch()
+		gate.Stop(gateStopTimeout)
+	}
+	s.background.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-gate.Exited():
+			if ctx.Err() == nil && s.template.gate.Essential {
+				s.faultf("ECS would end %s, because its gate has exited:\n%s", i, gate.LogTail(5))
+			}
+		}
+	})
 }
 
 // awaitHealthy waits until the platform has seen the health check of each instance pass.

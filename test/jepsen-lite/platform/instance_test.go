@@ -27,6 +27,7 @@ type instance struct {
 
 	node      *process.Process
 	unwatch   context.CancelFunc // ends the health checks, and expects the node's exit
+	stopGate  func()             // returns when the gate has exited
 	frozen    atomic.Bool        // its health check must fail
 	healthy   atomic.Bool        // its health check has passed once
 	unhealthy atomic.Bool        // the platform would replace it
@@ -56,7 +57,7 @@ func (s *service) newInstance() *instance {
 	name := fmt.Sprint("i", s.created)
 	i := &instance{
 		name: name, address: s.newAddress(name), environment: s.environment(),
-		root: s.path("roots", name), volume: s.path("volumes", name),
+		root: s.path("roots", name), volume: s.path("volumes", name), stopGate: func() {},
 	}
 	must(s.t, os.MkdirAll(i.root, 0o755))
 	must(s.t, os.MkdirAll(i.volume, 0o755))
@@ -176,6 +177,7 @@ func (s *service) watchHealth(ctx context.Context, i *instance, node *process.Pr
 func (s *service) signalAndWait(i *instance) {
 	i.unwatch()
 	begun := time.Now()
+	i.stopGate() // the agent first stops the containers that depend on the node
 	i.node.Stop(seconds(s.template.container.StopTimeout))
 	took := time.Since(begun)
 	if err := i.node.Wait(context.Background()); err != nil {
@@ -194,6 +196,7 @@ func (s *service) destroy(i *instance) {
 		s.faultf("%v", err)
 	}
 	i.node.Kill()
+	i.stopGate()
 	s.background.Go(func() {
 		if testkit.Sleep(s.ctx, s.template.recordTTL) == nil {
 			s.zone.remove(i.address)

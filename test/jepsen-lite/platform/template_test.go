@@ -29,8 +29,9 @@ type template struct {
 	recordTTL   time.Duration
 	user        string // UID:GID
 	volume      string
-	// dependencies are those of the other containers.
-	dependencies []dependency
+	// checks must succeed before the node starts, and gate waits for the node.
+	checks []sidecar
+	gate   sidecar
 	// Both have the form NAME=value. environment adds the template's variables, except the bundle.
 	imageEnvironment, environment []string
 }
@@ -60,6 +61,14 @@ type containerDefinition struct {
 		Retries     int      `yaml:"Retries"`
 		StartPeriod int      `yaml:"StartPeriod"`
 	} `yaml:"HealthCheck"`
+}
+
+// sidecar is another container of the node's image.
+type sidecar struct {
+	Name      string       `yaml:"Name"`
+	Essential bool         `yaml:"Essential"`
+	Command   []string     `yaml:"Command"`
+	DependsOn []dependency `yaml:"DependsOn"`
 }
 
 type dependency struct {
@@ -134,12 +143,20 @@ func readTemplate(t *testing.T) (read template) {
 func (read *template) readContainers(t *testing.T, containers []yaml.Node) {
 	must(t, containers[0].Decode(&read.container))
 	requireComplete(t, "ContainerDefinitions", reflect.ValueOf(read.container))
+	var first sidecar
+	must(t, containers[0].Decode(&first))
 	for _, node := range containers[1:] {
-		var other struct {
-			DependsOn []dependency `yaml:"DependsOn"`
-		}
+		other := sidecar{Essential: true} // the default of ECS
 		must(t, node.Decode(&other))
-		read.dependencies = append(read.dependencies, other.DependsOn...)
+		switch {
+		case slices.Contains(first.DependsOn, dependency{other.Name, "SUCCESS"}) && !other.Essential:
+			read.checks = append(read.checks, other)
+		case len(other.DependsOn) == 1 && other.DependsOn[0].ContainerName == first.Name &&
+			read.gate.Name == "":
+			read.gate = other
+		default:
+			t.Fatalf("the model does not know the purpose of the container %s", other.Name)
+		}
 	}
 }
 
