@@ -1,6 +1,6 @@
 // Package httpguard refuses stale tokens at an HTTP server: as a middleware before a handler, or as a reverse proxy before a server that knows nothing of tokens.
 //
-// A client says under which lock and token it writes:
+// A client sends its lock and token with every request, also with reads:
 //
 //	Fencing-Lock: nightly-report
 //	Fencing-Token: 34

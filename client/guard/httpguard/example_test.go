@@ -33,7 +33,7 @@ func ExampleGuard_Wrap() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		httpguard.SetHeaders(request.Header, fence)
+		httpguard.SetHeaders(request.Header, fence) // in every request, also in a GET
 		response, err := server.Client().Do(request)
 		if err != nil {
 			log.Fatal(err)

@@ -31,7 +31,10 @@ type Options struct {
 	// Lock says which lock protects what a request is about. Better than to believe the client is to know: see [Fixed]. [FromHeader] believes it.
 	Lock func(*http.Request) (string, error)
 
-	// Unguarded says which requests need no token. The default are GET, HEAD and OPTIONS. A token that is sent nevertheless is checked.
+	// Unguarded reports which requests need no token. By default only OPTIONS needs none, because a
+	// browser's preflight cannot carry one. [Reads] admits readers that hold no lock. A token that is
+	// sent is always checked. Holders must still send theirs with reads: otherwise a former holder can
+	// write between a holder's read and its write.
 	Unguarded func(*http.Request) bool
 
 	// Verify, if set, is asked before a request is let in; see [guard.Cluster]. It makes the rule "equals current", and keeps a client that invents a great token from shutting out everybody else.
@@ -88,9 +91,6 @@ func New(marks Marks, options Options) (*Guard, error) {
 	if options.MaxWait == 0 {
 		options.MaxWait = DefaultMaxWait
 	}
-	if options.Unguarded == nil {
-		options.Unguarded = safe
-	}
 	switch {
 	case marks == nil:
 		return nil, errors.New("httpguard needs marks: OpenFile, SQL or NewMemory")
@@ -102,15 +102,25 @@ func New(marks Marks, options Options) (*Guard, error) {
 	return &Guard{marks: marks, options: options}, nil
 }
 
-func safe(request *http.Request) bool {
-	return request.Method == http.MethodGet || request.Method == http.MethodHead || request.Method == http.MethodOptions
+// Reads reports whether a request is a GET, HEAD or OPTIONS. As Options.Unguarded, it admits
+// readers that hold no lock.
+func Reads(request *http.Request) bool {
+	method := request.Method
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+}
+
+func (g *Guard) needsToken(request *http.Request) bool {
+	if g.options.Unguarded == nil {
+		return request.Method != http.MethodOptions
+	}
+	return !g.options.Unguarded(request)
 }
 
 // Wrap guards a handler. What the handler does must be over when it returns. With
 // [BreakableMarks] it should also stop when the request's context ends, as handlers do.
 func (g *Guard) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(writer http.ResponseWriter, request *http.Request) {
-		if len(request.Header.Values(TokenHeader)) == 0 && g.options.Unguarded(request) {
+		if len(request.Header.Values(TokenHeader)) == 0 && !g.needsToken(request) {
 			next.ServeHTTP(writer, request)
 			return
 		}
@@ -148,11 +158,18 @@ func (g *Guard) admit(writer http.ResponseWriter, request *http.Request) (admiss
 var errNoToken = errors.New(
 	"this request needs the fencing token of the resource's lock in the header " + TokenHeader)
 
+var errNoTokenInRead = fmt.Errorf("%w; a holder sends it with reads too. To admit readers that "+
+	"hold no lock, the server sets httpguard.Options.Unguarded, for example to httpguard.Reads",
+	errNoToken)
+
 // badRequest is an error that the client has to correct.
 type badRequest struct{ error }
 
 func (g *Guard) fenceOf(request *http.Request) (guard.Fence, error) {
 	if len(request.Header.Values(TokenHeader)) == 0 {
+		if Reads(request) {
+			return guard.Fence{}, errNoTokenInRead
+		}
 		return guard.Fence{}, errNoToken
 	}
 	token, err := single(request, TokenHeader)

@@ -100,7 +100,7 @@ func TestWhatCannotBeUnderstoodIsRefused(t *testing.T) {
 		"a name too long":      {http.MethodPost, "", []string{httpguard.LockHeader, strings.Repeat("x", 513), httpguard.TokenHeader, "33"}, http.StatusBadRequest},
 		"a body at the limit":  {http.MethodPost, "0123456789", []string{httpguard.LockHeader, "job", httpguard.TokenHeader, "33"}, http.StatusOK},
 		"a body too long":      {http.MethodPost, "0123456789a", []string{httpguard.LockHeader, "job", httpguard.TokenHeader, "33"}, http.StatusRequestEntityTooLarge},
-		"reading":              {http.MethodGet, "", nil, http.StatusOK},
+		"reading":              {http.MethodGet, "", nil, http.StatusPreconditionRequired},
 		"reading with a token": {http.MethodGet, "", []string{httpguard.LockHeader, "job", httpguard.TokenHeader, "x"}, http.StatusBadRequest},
 		"a token, no name":     {http.MethodGet, "", []string{httpguard.LockHeader, "", httpguard.TokenHeader, "3"}, http.StatusBadRequest},
 	} {
