@@ -132,12 +132,19 @@ func TestCancelledRequestDoesNotLookComplete(t *testing.T) {
 		"cancel zero 200":            "200",
 		"cancel zero empty":          "200",
 		"cancel 200 trailer":         "200",
-		"cancel 200 write":           "200 ab",
-		"cancel 200 copy":            "200 ab",
-		"cancel empty string":        "200 ab",
-		"cancel 200 gzip 500 write":  "200 ab",
+		"cancel 200 write":           "aborted",
+		"cancel 200 copy":            "aborted",
+		"cancel empty string":        "aborted",
+		"cancel 200 gzip 500 write":  "aborted",
 		"cancel 200 500":             "aborted",
-		"cancel 201":                 "201",
+		"cancel 201":                 "aborted",
+		"cancel zero 201":            "201",
+		"cancel 201 write":           "aborted",
+		"cancel 299 write":           "aborted",
+		"cancel 300 write":           "300 ab",
+		"500 write cancel":           "500 ab",
+		"cancel length write write":  "200 abab",
+		"cancel write trailer":       "200 ab",
 		"cancel 204":                 "204",
 		"cancel 500 write":           "500 ab",
 		"write flush cancel string":  "aborted",
@@ -198,26 +205,21 @@ func TestBufferedStreamIsCompleteOrAborted(t *testing.T) {
 	}
 }
 
-func TestHandlerAnswersCancellationThatItHasSeen(t *testing.T) {
+func TestBufferedStreamThatStopsOnDerivedContextIsAborted(t *testing.T) {
 	t.Parallel()
-	cluster := clienttest.Start(t).Client()
-	for steps, want := range map[string]string{
-		"500 write": "500 ab", "202": "202", "length write write": "200 abab",
-		"write trailer": "200 ab", "201 write": "aborted",
-	} {
-		t.Run(steps, func(t *testing.T) {
-			answer := func(w http.ResponseWriter, r *http.Request, cancel func()) {
-				cancel()
-				if r.Context().Err() != nil {
-					runSteps(w, steps, nil)
-				}
-			}
-			server := guardedRequest(t, cluster, answer)
-			server.Start()
-			if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
-				t.Errorf("got %q, want %q", got, want)
-			}
-		})
+	export := func(w http.ResponseWriter, r *http.Request, cancel func()) {
+		ctx, stop := context.WithTimeout(r.Context(), time.Hour)
+		defer stop()
+		out := bufio.NewWriter(w)
+		fmt.Fprintln(out, "the first of many rows")
+		cancel()
+		<-ctx.Done()
+		_ = out.Flush()
+	}
+	server := guardedRequest(t, clienttest.Start(t).Client(), export)
+	server.Start()
+	if got := outcome(server.Client().Get(server.URL + "?user=x")); got != "aborted" {
+		t.Errorf("got %q", got)
 	}
 }
 
@@ -276,7 +278,7 @@ func TestStatusIsSentThroughGinWriter(t *testing.T) {
 				if bypass {
 					w = gin
 				}
-				runSteps(w, "cancel 201", cancel)
+				runSteps(w, "cancel zero 201", cancel)
 				w.(interface{ WriteHeaderNow() }).WriteHeaderNow()
 			})
 			server.Config.Handler.ServeHTTP(gin, httptest.NewRequest(http.MethodGet, "/?user=x", nil))
@@ -296,6 +298,17 @@ func TestErrorReplacesLateStatusInGinWriter(t *testing.T) {
 	server.Config.Handler.ServeHTTP(gin, httptest.NewRequest(http.MethodGet, "/?user=x", nil))
 	if gin.status != http.StatusInternalServerError {
 		t.Errorf("the status is %d, want 500", gin.status)
+	}
+}
+
+func TestSuccessThatReplacesAnErrorInGinWriterIsAborted(t *testing.T) {
+	gin := &ginWriter{ResponseRecorder: httptest.NewRecorder()}
+	server := guarded(t, clienttest.Start(t).Client(), func(w http.ResponseWriter, cancel func()) {
+		runSteps(w, "cancel 500 200 write", cancel)
+	})
+	server.Config.Handler.ServeHTTP(gin, httptest.NewRequest(http.MethodGet, "/?user=x", nil))
+	if !gin.Flushed { // an abort begins with a flush
+		t.Error("the response was not aborted")
 	}
 }
 

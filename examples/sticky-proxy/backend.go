@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -73,7 +74,10 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer b.mu.Unlock()
 	b.visits[user]++
 	w.Header().Set("Backend", b.id)
-	fmt.Fprintf(w, "visit %d at %s", b.visits[user], b.id)
+	// The length tells Guard that the answer is complete, even if the request is cancelled now.
+	answer := fmt.Sprintf("visit %d at %s", b.visits[user], b.id)
+	w.Header().Set("Content-Length", strconv.Itoa(len(answer)))
+	fmt.Fprint(w, answer)
 }
 
 // awaitCluster lets the process start before the cluster does.

@@ -159,7 +159,8 @@ func TestResponses(t *testing.T) {
 			"201 write":                      "201 ab",
 			"cancel":                         "503 unknown",
 			"cancel 200":                     "503 unknown",
-			"cancel 200 write":               "200 ab",
+			"cancel 200 write":               "aborted",
+			"cancel length 200 write":        "200 ab",
 			"cancel 500 write":               "500 ab",
 			"length 201 write cancel":        "201 ab",
 			"write flush cancel":             "aborted",
@@ -167,9 +168,6 @@ func TestResponses(t *testing.T) {
 			"write flush cancel write abort": "aborted",
 			"cancel write abort":             "aborted",
 		} {
-			if setup == ginMiddleware && steps == "cancel 200 write" {
-				want = "aborted" // Guard has not seen that the write came after the cancellation
-			}
 			t.Run(setup+"/"+steps, func(t *testing.T) {
 				url := serve(t, cluster, setup, func(w http.ResponseWriter, _ *http.Request, cancel func()) {
 					runSteps(w, steps, cancel)
