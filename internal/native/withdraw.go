@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -15,8 +16,10 @@ const withdrawBatch = 128
 // cut off first, and then end with their sessions.
 func (s *Service) Withdraw(waits map[command.WaiterID]string) {
 	ops := make([]command.Op, 0, len(waits))
-	for waiter, name := range waits {
-		ops = append(ops, command.HoldAbandon{Name: name, Waiter: waiter})
+	// The newest goes first, because the end of a wait can grant a lock to a wait behind it.
+	byAge := slices.SortedFunc(maps.Keys(waits), command.WaiterID.Compare)
+	for _, waiter := range slices.Backward(byAge) {
+		ops = append(ops, command.HoldAbandon{Name: waits[waiter], Waiter: waiter})
 	}
 	s.inBackground(func(ctx context.Context, lane uint64) {
 		ctx, cancel := s.standing(ctx)

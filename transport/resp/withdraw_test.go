@@ -187,3 +187,26 @@ func TestNodeThatStoodStillKeepsWaitsUntilItHearsTheClient(t *testing.T) {
 		d.wantWaitersAfterClose(remaining)
 	}
 }
+
+// The readers wait only because of the writer before them. All belong to the dead client.
+func TestWithdrawalGrantsNothingToTheDeadClient(t *testing.T) {
+	t.Parallel()
+	for _, readers := range []int{13, 127, 128, 1280} {
+		d := openDoor(t, nil)
+		holder, client := d.dial(), d.dial()
+		holder.grant("LOCK.ACQUIRE job SHARED PX 50000")
+		client.want(withdrawCapability, "+OK")
+		client.queue()
+		session := client.session("PX 60000")
+		read := request("LOCK.ACQUIRE job SHARED SESSION " + session + " WAIT 9000 ASYNC")
+		client.send(strings.Repeat(read, readers))
+		for range readers {
+			client.next()
+		}
+		client.conn.Close()
+		d.wantWaitersAfterClose(0)
+		if got := field(t, holder.do("LOCK.INFO job"), "holders_total"); got != 1 {
+			t.Errorf("%d of %d dead readers hold the lock", got-1, readers)
+		}
+	}
+}
