@@ -46,9 +46,8 @@ func (h *Held) run(ctx context.Context, work func(ctx context.Context, token uin
 	if ended := h.ended(); ended != nil {
 		return ended
 	}
-	working, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(h.Context(), func() { cancel(h.life.cause()) })()
+	working, stop := newWorkContext(ctx, h.Context())
+	defer stop()
 	err := work(working, h.Token())
 	if lost := h.loss(); lost != nil {
 		err = errors.Join(err, lost)

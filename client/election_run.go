@@ -81,9 +81,8 @@ func (l *Leadership) run(
 ) (again bool, err error) {
 	defer retired.add(l.Session(), lifecycle.WorkStopped)
 	defer l.hold.awaitTransfer() // closing the session would elect the next in line
-	leading, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(l.Context(), func() { cancel(l.life.cause()) })()
+	leading, stop := newWorkContext(ctx, l.Context())
+	defer stop()
 	if l.Remaining() > 0 && ctx.Err() == nil {
 		err = lead(leading, l)
 	}

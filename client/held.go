@@ -63,7 +63,7 @@ func (h *Held) Remaining() time.Duration {
 // Context ends when the lock is released or lost; its cause says which ([ErrReleased], [ErrClosed], a [*LostError]). Work under the lock
 // should be done with it. It ends before the cluster can give the lock to anybody else, as package documentation explains; only a forced unlock that does not wait for
 // the holder may come earlier.
-func (h *Held) Context() context.Context { return h.life.context() }
+func (h *Held) Context() context.Context { return h.hold.session.checked(h.life.context()) }
 
 // State is how sure the holder may be at this moment.
 func (h *Held) State() State {

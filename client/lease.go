@@ -197,7 +197,7 @@ func (l *Lease) Token() uint64 { return l.token }
 func (l *Lease) ID() string { return l.id }
 
 // Context ends when the lease is released or its time is over; its cause says which. It ends before the cluster can give the lock to anybody else, as a [Held.Context] does.
-func (l *Lease) Context() context.Context { return l.ctx }
+func (l *Lease) Context() context.Context { return checkedContext{l.ctx, l} }
 
 // Remaining is how long the lease is certainly held; 0 when it is over.
 func (l *Lease) Remaining() time.Duration {

@@ -33,6 +33,7 @@ type Session struct {
 
 	attemptBegan atomic.Pointer[time.Duration]   // of a regular keepalive that is in progress or late
 	resent       atomic.Pointer[resentKeepalive] // see resendKeepalives
+	timerDue     atomic.Int64                    // when timer should fire, on the client's clock
 
 	mu        sync.Mutex // guards the fields below; only withState takes it
 	state     *sessionState
@@ -155,7 +156,7 @@ func (s *Session) Remaining() time.Duration { return callStateNow(s, (*sessionSt
 func (s *Session) untilTTL() time.Duration { return callStateNow(s, (*sessionState).RemainingTTL) }
 
 // Context ends when the session is closed or lost; its cause says which ([ErrClosed], [ErrLost]).
-func (s *Session) Context() context.Context { return s.ctx }
+func (s *Session) Context() context.Context { return s.checked(s.ctx) }
 
 // State is the session's state now. A session that was closed is StateReleased.
 func (s *Session) State() State {

@@ -86,7 +86,9 @@ func (s *Session) checkDeadlines() {
 			s.timer = time.AfterFunc(time.Hour, s.checkDeadlines)
 		}
 		if state.CheckDeadline(now) == lifecycle.Live {
-			s.timer.Reset(state.NextDeadline(now) - now)
+			due := state.NextDeadline(now)
+			s.timer.Reset(due - now)
+			s.timerDue.Store(int64(due))
 		} else {
 			s.timer.Stop()
 		}

@@ -64,6 +64,8 @@ func (w *Worker) assign(partition int, token uint64) {
 	if h.work = h.ctx; w.config.CancelAfter > 0 {
 		h.work, h.cancelWork = context.WithCancelCause(h.ctx)
 	}
+	h.ctx = w.session.checked(h.ctx)
+	h.staying, h.work = w.session.checked(h.staying), w.session.checked(h.work)
 	w.held[partition] = h
 	waitForPreparation := w.endPreparation(partition)
 	w.serving.Go(func() {
