@@ -25,8 +25,19 @@ func (l *testLog) expect(op command.Op, want string) {
 	}
 }
 
-func acquire(session command.SessionID, lock string, wait int64) command.LockAcquire {
-	return command.LockAcquire{Name: lock, Session: session, SecretHash: scenarioSecret, WaitMilliseconds: wait}
+func acquire(session command.SessionID, lock string, wait int64) command.HoldAcquire {
+	by := command.Credentials{Session: session, Secret: scenarioSecret}
+	return command.HoldAcquire{Names: []string{lock}, By: by, WaitMilliseconds: wait}
+}
+
+// acquireLease is acquire without a session.
+func acquireLease(lock string, ttl, wait int64) command.HoldAcquire {
+	return command.HoldAcquire{Names: []string{lock}, TTLMilliseconds: ttl, WaitMilliseconds: wait}
+}
+
+func cancelWait(session command.SessionID, lock string, id command.WaiterID) command.HoldCancel {
+	by := command.Credentials{Session: session, Secret: scenarioSecret}
+	return command.HoldCancel{Name: lock, Waiter: id, By: by}
 }
 
 func TestS02_AStampOfAnotherReignRunsNothing(t *testing.T) {
@@ -56,7 +67,7 @@ func TestS03_SessionsOfOneEntryAreDifferent(t *testing.T) {
 	}
 	// Waiters of one entry are different too, and so are their places.
 	l.do(acquire(second, "q", 0), acquire(second, "q", 1000), acquire(second, "q", 1000))
-	l.do(command.LockCancel{Name: "q", Waiter: command.WaiterID{Index: l.index, Offset: 1}})
+	l.do(cancelWait(second, "q", command.WaiterID{Index: l.index, Offset: 1}))
 	if _, _, _, waiters := l.m.Counts(); waiters != 1 {
 		t.Fatalf("%d waiters after one of two was cancelled", waiters)
 	}
@@ -84,7 +95,7 @@ func TestS07_OneGrantPerNameAndEntry(t *testing.T) {
 	remove := command.Delete{Names: []command.Name{name("k")}}
 	again := map[string]command.Op{
 		"overwrite":   value("b"),
-		"acquire":     command.LockAcquire{Name: "k", TTLMilliseconds: 100},
+		"acquire":     acquireLease("k", 100, 0),
 		"increment":   command.Increment{Name: name("k"), Delta: 1},
 		"transaction": command.Transaction{Ops: []command.Op{command.Set{Name: name("bystander"), Value: []byte("x")}, value("b")}},
 		"many":        command.MultiSet{Pairs: []command.Pair{{Name: name("bystander"), Value: []byte("x")}, {Name: name("k"), Value: []byte("b")}}},
@@ -155,7 +166,8 @@ func TestS08_ATokenIsReadOnlyWithTheValue(t *testing.T) {
 	}
 	for _, op := range []command.Op{
 		command.Set{Name: name("coordd:fence:a:b"), Value: []byte("5")}, command.Delete{Names: []command.Name{name("a:b"), name("coordd:x")}},
-		command.MultiSet{Pairs: []command.Pair{{Name: name("a:b")}, {Name: name("coordd:x")}}}, command.LockAcquire{Name: "coordd:x", TTLMilliseconds: 100},
+		command.MultiSet{Pairs: []command.Pair{{Name: name("a:b")}, {Name: name("coordd:x")}}},
+		acquireLease("coordd:x", 100, 0),
 	} {
 		if got := l.do(op)[0]; got.Code != command.CodeReserved {
 			t.Fatalf("%+v: %s", op, shown(got))
@@ -194,10 +206,11 @@ func TestS11_NoRedisCommandChangesANativeHold(t *testing.T) {
 					continue
 				}
 				l := newTestLog(t)
-				commands := []command.Command{{Lane: 1, Op: command.LockAcquire{Name: "golden:a", TTLMilliseconds: 50_000}}}
+				commands := []command.Command{{Lane: 1, Op: acquireLease("golden:a", 50_000, 0)}}
 				if pending {
 					commands = []command.Command{
-						{Lane: 1, Op: command.Set{Name: name("golden:a"), Value: []byte("v")}}, {Lane: 2, Op: command.LockAcquire{Name: "golden:a", TTLMilliseconds: 50_000, WaitMilliseconds: 5000}},
+						{Lane: 1, Op: command.Set{Name: name("golden:a"), Value: []byte("v")}},
+						{Lane: 2, Op: acquireLease("golden:a", 50_000, 5000)},
 						{Lane: 3, Op: command.Delete{Names: []command.Name{name("golden:a")}}},
 					}
 				}
@@ -285,14 +298,15 @@ func TestS17_OneEffectPerNumber(t *testing.T) {
 	}
 	// A remembered grant is answered with what became of it.
 	mark := full
-	first := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000})
+	first := request(full+1, mark, acquireLease("l", 60_000, 0))
 	token := first.Elements[1].Integer
-	again := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000})
+	again := request(full+1, mark, acquireLease("l", 60_000, 0))
 	if repeated, _ := again.Lookup("token"); repeated.Integer != token {
 		t.Fatalf("the retry has another token than %d: %s", token, shown(again))
 	}
-	l.do(command.LockRelease{Name: "l", Token: command.Token(token)})
-	if again := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000}); again.Code != command.CodeNotHeld {
+	l.do(command.HoldRelease{Name: "l", Hold: command.HoldRef{Token: command.Token(token)}})
+	again = request(full+1, mark, acquireLease("l", 60_000, 0))
+	if again.Code != command.CodeNotHeld {
 		t.Fatalf("a grant that has ended is told as held: %s", shown(again))
 	}
 	// An unknown session, and one that is over, run nothing.
@@ -371,7 +385,7 @@ func TestS23_ACancelledAcquireHoldsNothing(t *testing.T) {
 	waits, next := command.WaiterID{Index: l.index, Offset: 1}, command.WaiterID{Index: l.index, Offset: 2}
 	// The name's time is over, and nobody has looked since: the place is withdrawn and not granted first.
 	l.now += 600
-	applied := l.seal(command.Command{Op: command.LockCancel{Name: "k", Waiter: waits}})
+	applied := l.seal(command.Command{Op: cancelWait(session, "k", waits)})
 	for _, event := range applied.Events {
 		if event.Type == EventWaiterGranted && event.Waiter == waits {
 			t.Fatal("the lock went to the one who left")
@@ -380,12 +394,13 @@ func TestS23_ACancelledAcquireHoldsNothing(t *testing.T) {
 	if reply, done := l.m.WaiterOutcome("k", waits); !done || reply.Code != command.CodeCancelled {
 		t.Fatalf("%t %s", done, shown(reply))
 	}
+	l.do(command.Expire{})
 	if reply, done := l.m.WaiterOutcome("k", next); !done || reply.IsError() {
 		t.Fatalf("%t %s", done, shown(reply))
 	}
 	// The grant came first: it is released, and a repeated cancel is harmless.
-	l.expect(command.LockCancel{Name: "k", Waiter: next}, "OK")
-	l.expect(command.LockCancel{Name: "k", Waiter: next}, "OK")
+	l.must(cancelWait(session, "k", next))
+	l.must(cancelWait(session, "k", next))
 	if l.token("k") != 0 {
 		t.Fatal("a grant that nobody waits for stays")
 	}
@@ -394,7 +409,8 @@ func TestS23_ACancelledAcquireHoldsNothing(t *testing.T) {
 func TestS24_NothingIsHandedToTheDeadAndNobodyBarges(t *testing.T) {
 	l := newTestLog(t)
 	brief, long := l.opened(600), l.opened(60_000)
-	l.do(setNX("k", "v", 500), acquire(brief, "k", 9000), command.LockAcquire{Name: "k", TTLMilliseconds: 1000, WaitMilliseconds: 650}, acquire(long, "k", 9000))
+	l.do(setNX("k", "v", 500), acquire(brief, "k", 9000),
+		acquireLease("k", 1000, 650), acquire(long, "k", 9000))
 	l.now += 700
 	// The value, the first waiter's session and the second one's wait are over, and no expire command came yet.
 	if got := l.do(setNX("k", "barge", 500), command.Exists{Names: []command.Name{name("k")}}); shown(got[0]) != "nil" || shown(got[1]) != "1" {
@@ -451,8 +467,8 @@ func TestS30_EverythingThatEndsIsADeadline(t *testing.T) {
 		op command.Op
 		at command.Instant
 	}{
-		{acquire(session, "l", 0), 6000}, {command.LockAcquire{Name: "l", TTLMilliseconds: 60, WaitMilliseconds: 3000}, 4000},
-		{command.LockAcquire{Name: "m", TTLMilliseconds: 2000}, 3000}, {setNX("k", "v", 1000), 2000},
+		{acquire(session, "l", 0), 6000}, {acquireLease("l", 60, 3000), 4000},
+		{acquireLease("m", 2000, 0), 3000}, {setNX("k", "v", 1000), 2000},
 	} {
 		l.do(c.op)
 		if at, any := l.m.NextDeadline(); !any || at != c.at {

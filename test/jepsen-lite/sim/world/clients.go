@@ -25,7 +25,7 @@ type client struct {
 	life   *life // of the node
 	lane   uint64
 	said   int                   // things it has asked so far
-	late   []command.LockRelease // of holds that it had
+	late   []command.HoldRelease // of holds that it had
 }
 
 // crowd is all the clients of a world.

@@ -94,21 +94,25 @@ func (c *client) useLocksWithoutSession() {
 	for !c.over() {
 		name := c.lockName("native")
 		ttl, asked := between(c.chance, 400*time.Millisecond, 2*time.Second), c.world.now()
-		reply, outcome := c.ask(command.LockAcquire{Name: name.Key, TTLMilliseconds: ttl.Milliseconds()})
+		reply, outcome := c.ask(command.HoldAcquire{
+			Names: []string{name.Key}, TTLMilliseconds: ttl.Milliseconds(),
+		})
 		if outcome == done && !reply.IsError() {
 			token := command.Token(integer(reply, "token"))
 			c.granted(name, "lock "+text(reply, "waiter"), reply, asked)
 			c.promisedToken(name, token, reply, asked)
 			c.rest(300 * time.Millisecond)
 			asked = c.world.now()
-			if reply, outcome = c.ask(command.LockRenew{Name: name.Key, Token: token}); outcome == done && !reply.IsError() {
+			hold := command.HoldRef{Token: token}
+			reply, outcome = c.ask(command.HoldRenew{Name: name.Key, Hold: hold})
+			if outcome == done && !reply.IsError() {
 				c.promisedToken(name, token, reply, asked)
 			}
 			c.rest(300 * time.Millisecond)
 			if c.chance.IntN(2) == 0 {
-				_, _ = c.ask(command.LockRelease{Name: name.Key, Token: token})
+				_, _ = c.ask(command.HoldRelease{Name: name.Key, Hold: hold})
 			}
-			c.late = append(c.late, command.LockRelease{Name: name.Key, Token: token})
+			c.late = append(c.late, command.HoldRelease{Name: name.Key, Hold: hold})
 		}
 		c.releaseLate()
 		c.rest(300 * time.Millisecond)
@@ -232,7 +236,8 @@ func (s *session) gone() bool {
 func (s *session) useLock() {
 	c, name := s.client, s.client.lockName("native")
 	s.owners++
-	acquire := command.LockAcquire{Name: name.Key, Session: s.id, Owner: fmt.Sprintf("o%d", s.owners)}
+	by := command.Credentials{Session: s.id}
+	acquire := command.HoldAcquire{Names: []string{name.Key}, By: by, Owner: fmt.Sprint("o", s.owners)}
 	if c.chance.IntN(3) > 0 {
 		acquire.WaitMilliseconds = between(c.chance, 100*time.Millisecond, 4*time.Second).Milliseconds()
 	}
@@ -247,7 +252,8 @@ func (s *session) useLock() {
 	if outcome == done && integer(reply, "token") > 0 {
 		c.granted(name, fmt.Sprintf("session %s owner %s", s.id, acquire.Owner), reply, asked)
 		c.rest(300 * time.Millisecond)
-		release := command.LockRelease{Name: name.Key, Token: command.Token(integer(reply, "token")), Session: s.id}
+		hold := command.HoldRef{Token: command.Token(integer(reply, "token"))}
+		release := command.HoldRelease{Name: name.Key, Hold: hold, By: by}
 		if c.chance.IntN(5) > 0 {
 			_, _ = c.ask(release)
 		}
@@ -267,7 +273,8 @@ func (s *session) await(name command.Name, place string) (command.Reply, outcome
 	}
 	if c.chance.IntN(4) == 0 {
 		c.rest(500 * time.Millisecond)
-		_, _ = c.ask(command.LockCancel{Name: name.Key, Waiter: waiter})
+		by := command.Credentials{Session: s.id}
+		_, _ = c.ask(command.HoldCancel{Name: name.Key, Waiter: waiter, By: by})
 		return command.Reply{}, failed
 	}
 	for !s.gone() && !c.over() {

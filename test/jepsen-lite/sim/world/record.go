@@ -196,12 +196,12 @@ func (r *record) checkTerm(index, stamped uint64, applied fsm.Applied) {
 // enqueue notes who came to wait in this entry: the answer to an acquire says so.
 func (r *record) enqueue(index uint64, commands []command.Command, applied fsm.Applied) {
 	for i, c := range commands {
-		acquire, ok := c.Op.(command.LockAcquire)
+		acquire, ok := c.Op.(command.HoldAcquire)
 		if !ok || applied.Replies[i].Type != command.ReplyMap {
 			continue
 		}
 		if id, err := command.ParsePosition(text(applied.Replies[i], "waiter")); err == nil && integer(applied.Replies[i], "queued") > 0 && id.Index == index {
-			r.queue(command.Name{Key: acquire.Name})[id] = true
+			r.queue(command.Name{Key: acquire.Names[0]})[id] = true
 		}
 	}
 }
@@ -319,10 +319,6 @@ func (r *record) checkWish(index uint64, event fsm.Event, commands []command.Com
 			op = numbered.Op
 		}
 		switch op := op.(type) {
-		case command.LockRelease:
-			if op.Session == event.Session && op.Token == event.Token {
-				return
-			}
 		case command.HoldRelease:
 			if op.By.Session == event.Session && (op.Hold.Token == event.Token || op.Hold.Waiter == event.Waiter) {
 				return
