@@ -39,7 +39,7 @@ type LockDetails struct {
 	MembersAll int         // size of a collection
 
 	// OtherNames are the other names of a multi-lock that is held, as far as the user may see them.
-	// OtherNamesAll counts all of them. Nodes of release 0.13 report neither.
+	// OtherNamesAll counts all of them.
 	OtherNames    []string
 	OtherNamesAll int
 

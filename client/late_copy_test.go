@@ -426,7 +426,7 @@ func TestLateCopyOfPoolCommandIsHarmless(t *testing.T) {
 			withLateCopy(t, func(k *lateCopy) {
 				operation(k)
 				before := k.state()
-				if after := k.resentAfter(); after < client.DefaultAttemptTimeout {
+				if after := k.resentAfter(); after > client.DefaultAttemptTimeout/2 {
 					k.t.Errorf("the request was resent after %v", after)
 				}
 				k.runFirstCopy()

@@ -6,8 +6,7 @@ import (
 	"slices"
 )
 
-// MaxNames is how many names a multi-lock may have: 64 while nodes of the first release are left in
-// the cluster.
+// MaxNames is how many names a multi-lock may have.
 const MaxNames = 1000
 
 // MultiLock is a set of locks that are taken together: all or none, with one token, in one step of the cluster. It waits in all queues at once, so two sets that overlap

@@ -16,10 +16,6 @@ func (c *Config) settings() map[string]string {
 			settings[f.Name] = f.Value.String()
 		}
 	})
-	// The coordd status --dir of release 0.13 would take an empty value for a difference.
-	if settings["tokens-from-clock"] == "" {
-		delete(settings, "tokens-from-clock")
-	}
 	for name, count := range map[string]int{
 		"user": len(c.Users), "operator": len(c.Operators), "gossip-key": len(c.GossipKeys),
 	} {

@@ -6,6 +6,7 @@
 package raftnode_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,18 +74,31 @@ func TestNodeOnCopiedDirectoryStops(t *testing.T) {
 	awaitAddresses(t, c, time.Second)
 }
 
-// An address that was only renamed costs nothing: the node is reached at the old one until the
-// configuration has the new one.
+// Release 0.1 stored the members' IP addresses, although their settings had host names. Its nodes
+// all return together, so no leader can confirm the names.
 func TestAddressChangesToHostName(t *testing.T) {
 	skipAddressChangeUnderRace(t)
-	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
-	named := c.Follower()
-	c.StopNode(named)
-	config := c.Config(named)
-	config.PeerAddress = strings.Replace(config.PeerAddress, "127.0.0.1", "localhost", 1)
-	c.Restart(named)
-	c.AwaitReady(named)
-	awaitAddresses(t, c, 20*time.Second)
+	for _, renamed := range []int{1, 3} {
+		t.Run(fmt.Sprint(renamed, " of 3"), func(t *testing.T) {
+			c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
+			c.Do(0, set("held", "me"))
+			for i := range renamed {
+				c.StopNode(i)
+			}
+			for i := range renamed {
+				config := c.Config(i)
+				config.PeerAddress = strings.Replace(config.PeerAddress, "127.0.0.1", "localhost", 1)
+				c.Restart(i)
+			}
+			for i := range renamed {
+				c.AwaitReady(i)
+			}
+			awaitAddresses(t, c, 20*time.Second)
+			if value := c.Do(0, get("held"))[0].Text; string(value) != "me" {
+				t.Errorf("the value is %q", value)
+			}
+		})
+	}
 }
 
 // A log of a few hundred large entries is trimmed, although Raft would keep 8,192 of them.

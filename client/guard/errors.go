@@ -24,8 +24,8 @@ type StaleError struct {
 func (e *StaleError) Error() string {
 	if e.Younger {
 		return fmt.Sprintf("token %d of lock %s comes from a new cluster: the guard has stored token "+
-			"%d from an earlier cluster; "+wayOut,
-			e.Fence.token, e.Fence.label(), e.Newest, e.Newest, e.Newest)
+			"%d from an earlier cluster; "+youngerAdvice,
+			e.Fence.token, e.Fence.label(), e.Newest, e.Newest)
 	}
 	if e.Newest == 0 {
 		return fmt.Sprintf("token %d of lock %s is stale: the lock is not held; stop this work and "+
@@ -37,11 +37,9 @@ func (e *StaleError) Error() string {
 		e.Fence.token, e.Fence.label(), e.Newest)
 }
 
-// wayOut is what to do about a younger cluster, with the floor that its tokens need. The
-// cluster may be too old for a raise.
-const wayOut = "make sure that no other cluster serves these locks, and run: coordd tokens raise " +
-	"--above %d (use the highest token of all guards; below machine version 14, use coordd recover " +
-	"with --token-floor %d)"
+// youngerAdvice says what to do about a younger cluster. It takes the token that a guard has stored.
+const youngerAdvice = "make sure that no other cluster serves these locks, and run: " +
+	"coordd tokens raise --above %d (use the highest token of all guards)"
 
 // Is makes errors.Is(err, ErrStale) true.
 func (e *StaleError) Is(target error) bool { return target == ErrStale }

@@ -29,8 +29,7 @@ func TestExplainDetectsYoungerCluster(t *testing.T) {
 	}
 	message := explained.Error()
 	if !strings.Contains(message, "new cluster") || strings.Contains(message, "acquire the") ||
-		!strings.Contains(message, "coordd tokens raise --above 900000") ||
-		!strings.Contains(message, "--token-floor 900000") {
+		!strings.Contains(message, "coordd tokens raise --above 900000") {
 		t.Errorf("unexpected message: %s", message)
 	}
 	other := errors.New("another fault")

@@ -26,8 +26,8 @@ const (
 // The request may have run, so repeat it only if that is safe.
 const HeaderOutcome = "Coordd-Pool-Outcome"
 
-// headerEscapedKey replaces HeaderKey for a key that HTTP would change or reject. An older worker
-// then finds no key and answers 400, instead of serving a different key.
+// headerEscapedKey replaces HeaderKey for a key that HTTP would change or reject. A worker that
+// reads only HeaderKey then finds no key, instead of serving a different one.
 const headerEscapedKey = "Coordd-Pool-Key-Escaped"
 
 // setKey writes the header that KeyHeader reads, and removes any that the caller has sent.

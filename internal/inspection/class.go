@@ -205,7 +205,7 @@ func (c *Class) merge(other *Class) {
 	}
 }
 
-// problem uses the counts, because the members with an older build send no example.
+// problem uses the counts, because the stored records of older builds have no example.
 func (c *Class) problem() problem {
 	switch e := &c.Ended; {
 	case c.Overruns.Deletes > 0:

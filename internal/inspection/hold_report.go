@@ -11,8 +11,7 @@ const maxScans = 32
 
 // HoldReport answers a HoldQuery. Holds and overruns are newest first.
 type HoldReport struct {
-	// Current means that the member had applied the entry that the query refers to. Older builds do
-	// not set it, and they overstate Since.
+	// Current means that the member had applied the entry that the query refers to.
 	Current bool `json:"current,omitempty"`
 	// Since is the time after which all holds of the lock are listed, or else after which all
 	// problems are counted. LossesSince is the time after which all of the lock's overruns are
@@ -84,13 +83,8 @@ func (h *Holds) ofLock(query *HoldQuery, index uint64) *HoldReport {
 		late[report.Overruns[i].Hold.cursor()] = &report.Overruns[i].Hold
 	}
 	rows := HoldReport{Clock: report.Clock}
-	add := func(past PastHold) {
-		if past.ID.IsZero() || query.Native {
-			rows.Holds = append(rows.Holds, past)
-		}
-	}
 	for _, hold := range late {
-		add(PastHold{Hold: *hold})
+		rows.Holds = append(rows.Holds, PastHold{Hold: *hold})
 	}
 	for _, b := range slices.Backward(blocks) {
 		for i := len(b.rows) - 1; i >= 0; i-- {
@@ -101,7 +95,7 @@ func (h *Holds) ofLock(query *HoldQuery, index uint64) *HoldReport {
 			case query.After.At != 0 && r.ended > query.After.At, rows.More && r.ended < rows.Next.At:
 			default:
 				if past := b.hold(r); late[past.cursor()] == nil {
-					add(past)
+					rows.Holds = append(rows.Holds, past)
 				}
 			}
 		}
@@ -158,7 +152,7 @@ func MergeHolds(reports []Report, query *HoldQuery) (merged HoldReport) {
 		if reports[i].Holds == nil {
 			merged.Missing = append(merged.Missing, reports[i].NodeID)
 		} else {
-			merged.add(reports[i].Holds, reports[i].NodeID, query)
+			merged.add(reports[i].Holds, reports[i].NodeID)
 		}
 	}
 	merged.page(query)
@@ -177,7 +171,7 @@ func MergeHolds(reports []Report, query *HoldQuery) (merged HoldReport) {
 	return merged
 }
 
-func (r *HoldReport) add(report *HoldReport, node string, query *HoldQuery) {
+func (r *HoldReport) add(report *HoldReport, node string) {
 	if report.Current {
 		r.Since = earliest(r.Since, report.Since)
 		r.LossesSince = earliest(r.LossesSince, report.LossesSince)
@@ -194,9 +188,6 @@ func (r *HoldReport) add(report *HoldReport, node string, query *HoldQuery) {
 			overrun.Successors[j].NodeID = node
 		}
 		r.addOverrun(overrun)
-	}
-	if query.SinceUnixMs != 0 && !report.Current { // an older build counts all that it has
-		return
 	}
 	for _, class := range report.Classes {
 		if at := r.indexOfClass(class.Name); at >= 0 {

@@ -21,7 +21,8 @@ type frame struct {
 	usesArg     bool
 }
 
-// requireExtended refuses a construct that machine versions before 8 cannot run.
+// requireExtended refuses a construct that the basic format lacks, so that compileAny falls back to
+// the extended one.
 func (c *compiler) requireExtended(line int, construct string) {
 	if !c.program.Extended {
 		unsupported(line, construct)

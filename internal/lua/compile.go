@@ -34,6 +34,7 @@ func (g *globals) compileBasic(source []byte) (*script.Program, Flags, error) {
 	return compile(source, false, g)
 }
 
+// compileAny tries the basic format first, because only basic programs get key hints.
 func (g *globals) compileAny(source []byte) (*script.Program, Flags, error) {
 	if program, flags, err := g.compileBasic(source); err == nil {
 		return program, flags, nil

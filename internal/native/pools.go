@@ -108,7 +108,7 @@ func parseDeletePool(r request) (Call, *command.Reply) {
 			o.unknown()
 		}
 	}
-	op, refusal := condition.apply(r, o, remove)
+	op, refusal := condition.apply(o, remove)
 	return r.logged(op, "deleted a pool", "pool", remove.Pool), refusal
 }
 
@@ -164,7 +164,7 @@ func parseEvict(r request) (Call, *command.Reply) {
 	if op.Reason == "" {
 		o.fail(errorf("POOL.EVICT needs REASON text, for those who read the log later"))
 	}
-	conditional, refusal := condition.apply(r, o, op)
+	conditional, refusal := condition.apply(o, op)
 	return r.logged(conditional, "evicted a worker",
 		"pool", op.Pool, "worker", op.Worker, "reason", op.Reason, "now", op.Now), refusal
 }

@@ -46,7 +46,7 @@ func parseCreatePool(r request) (Call, *command.Reply) {
 		c.op = command.PoolCreateWithPolicy{Create: c.create, Policy: c.policy}
 	}
 	var refusal *command.Reply
-	c.op, refusal = condition.apply(r, o, c.op)
+	c.op, refusal = condition.apply(o, c.op)
 	return Call{Wait: c}, refusal
 }
 

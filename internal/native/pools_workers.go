@@ -53,13 +53,12 @@ func parseJoinPool(r request) (Call, *command.Reply) {
 	if starting {
 		join = command.PoolJoinStarting(op)
 	}
-	refusal := o.problem()
-	if number.Number != 0 && refusal == nil {
-		join, refusal = r.ifSupported(command.PoolJoinNumbered{
+	if number.Number != 0 {
+		join = command.PoolJoinNumbered{
 			Join: op, Starting: starting, Number: number.Number, LowWater: number.LowWater,
-		}, join)
+		}
 	}
-	return Call{Op: join}, refusal
+	return Call{Op: join}, o.problem()
 }
 
 // LeavePool reads POOL.LEAVE.

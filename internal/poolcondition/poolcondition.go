@@ -31,9 +31,6 @@ func Send(words []string, send func(words []string) (code, current string)) {
 	value := c.first
 	for range c.attempts {
 		code, current := send(slices.Concat(words, []string{c.option, value}))
-		if code == "ERR" { // nodes of release 0.13 do not know the option
-			send(words)
-		}
 		if code != "CONFLICT" || current == "" {
 			return
 		}

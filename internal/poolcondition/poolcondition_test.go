@@ -18,7 +18,7 @@ func TestSend(t *testing.T) {
 		{"a replacement", "POOL.EVICT", []string{"CONFLICT 7-0", "CONFLICT 9-0"},
 			[]string{"EPOCH 0-0", "EPOCH 7-0"}},
 		{"a refusal", "POOL.DELETE", []string{"POOLBUSY"}, []string{"VERSION 0"}},
-		{"an older node", "POOL.EVICT", []string{"ERR", ""}, []string{"EPOCH 0-0", ""}},
+		{"another error", "POOL.EVICT", []string{"ERR"}, []string{"EPOCH 0-0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var sent []string

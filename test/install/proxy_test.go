@@ -55,8 +55,7 @@ func TestProxyChartNeedsTLSOrInsecure(t *testing.T) {
 	} {
 		output, _ := helm(t, "template", "shop", "../../deploy/helm/coordd-proxy",
 			"--set-literal", `record={"move": "shop"}`, "--set", value).CombinedOutput()
-		// The flag would keep an image of release 0.13 from starting.
-		if !strings.Contains(string(output), want) || strings.Contains(string(output), "--insecure") {
+		if !strings.Contains(string(output), want) {
 			t.Errorf("with %s, want %q in:\n%s", value, want, output)
 		}
 	}

@@ -22,7 +22,7 @@ var (
 	initDirectories = flag.Bool("init", false,
 		"build every release, and test the directories that its coordd init writes")
 	builtReleases = flag.String("built", "",
-		"with -init, a `directory` that has the releases' programs, named as in coordd-0.5")
+		"with -init or -unfinalized, a `directory` that has the releases' programs, named as in coordd-0.5")
 )
 
 // firstWithInit is the index of release 0.5.
@@ -37,11 +37,7 @@ func TestInitDirectoriesOfEveryRelease(t *testing.T) {
 	check(t, err)
 	for _, release := range releases.All[firstWithInit:] {
 		t.Run(release.Name, func(t *testing.T) {
-			released := filepath.Join(*builtReleases, "coordd-"+release.Name)
-			if *builtReleases == "" {
-				released, err = localcluster.BuildCommit(t.Context(), release.Name, t.TempDir())
-				check(t, err)
-			}
+			released := releasedProgram(t, release)
 			t.Run("cluster", func(t *testing.T) { testInitCluster(t, released, current) })
 			help, err := exec.Command(released, "init", "--help").CombinedOutput()
 			check(t, err)

@@ -6,26 +6,22 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 )
 
 const renewJob = "PEXPIRE job 600000"
 
-func TestShortPauseProtectsExtendedHoldAfterFinalization(t *testing.T) {
+func TestShortPauseProtectsExtendedHold(t *testing.T) {
 	for _, c := range []struct {
-		version uint32
-		pause   time.Duration
-		undone  bool
+		pause  time.Duration
+		undone bool
 	}{
-		{fsm.NewestVersion, 200 * time.Millisecond, false},
-		{fsm.NewestVersion, 400 * time.Millisecond, true},
-		{fsm.NewestVersion, 3 * time.Second, true},
-		{command.VersionLateCommands - 1, 400 * time.Millisecond, false},
-		{command.VersionLateCommands - 1, 3 * time.Second, false},
+		{200 * time.Millisecond, false},
+		{400 * time.Millisecond, true},
+		{3 * time.Second, true},
 	} {
 		for _, unlock := range []string{unlockJob, "PEXPIRE job 1"} {
-			t.Run(fmt.Sprint(c.version, ",", c.pause, ",", unlock), func(t *testing.T) {
-				withDelayCluster(t, 3, c.version, func(nodes delayCluster) {
+			t.Run(fmt.Sprint(c.pause, ",", unlock), func(t *testing.T) {
+				withDelayCluster(t, 3, fsm.NewestVersion, func(nodes delayCluster) {
 					follower := nodes.Follower()
 					paused, other := nodes.connect(follower), nodes.connect(nodes.Leader())
 					paused.want(lockJob, "+OK")

@@ -17,7 +17,6 @@ type Description struct {
 
 // OtherCluster is what is known of another cluster with this cluster's name.
 type OtherCluster struct {
-	// Lineage is zero if the node that was asked runs a build that does not report it.
 	Lineage fsm.Lineage
 	// HasQuorum is true if the cluster has a leader, or if a majority of its voters responds.
 	HasQuorum bool
@@ -35,14 +34,11 @@ func (f *Founding) Inspect(ctx context.Context, seen Sighting) (other OtherClust
 	// Known means that this node's own ID is a member there.
 	other.HasOtherVoters = first.Known || slices.ContainsFunc(first.Voters,
 		func(voter datadir.Member) bool { return voter.NodeID != string(seen.NodeID) })
-	voters := first.Voters
 	if first.Cluster != nil {
 		other.Lineage, other.HasQuorum = first.Cluster.Lineage, first.Cluster.HasLeader
-	} else if first.Known && first.Promise != nil {
-		voters = first.Promise.Members // an older build does not list its voters in this case
 	}
 	if !other.HasQuorum {
-		other.HasQuorum = len(f.askMembers(ctx, seen.ClusterID, voters)) > len(voters)/2
+		other.HasQuorum = len(f.askMembers(ctx, seen.ClusterID, first.Voters)) > len(first.Voters)/2
 	}
 	return other, true
 }

@@ -40,10 +40,3 @@ func errRequestTooLarge() *transport.Error {
 		"the command has more than %d KiB, the limit of a request; nothing was done",
 		command.MaxRequestBytes>>10)
 }
-
-func errEntryTooLarge() *transport.Error {
-	return transport.Errorf(command.CodeLimit,
-		"the request is too large: the limit is %d KiB, and %d KiB before machine version %d; "+
-			"nothing was done",
-		command.MaxRequestBytes>>10, command.MaxEntryBytes>>10, command.VersionCapacity)
-}

@@ -44,7 +44,7 @@ func (f *Forwarder) receive(c *call, r request.Result) {
 	case r.Outcome == request.TooLarge && f.class == request.Reads:
 		f.end(c, ErrReplyTooLarge)
 	case r.Outcome == request.TooLarge:
-		f.end(c, errEntryTooLarge())
+		f.end(c, errRequestTooLarge())
 	case r.Outcome == request.Busy && !c.maybeProposed && !c.abandoned:
 		f.Metrics.Busy.Add(1)
 		f.end(c, transport.Errorf(command.CodeBusy,

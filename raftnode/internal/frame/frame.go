@@ -120,17 +120,14 @@ func readCount(data []byte) (count int, rest []byte, err error) {
 	return int(value), data[width:], nil
 }
 
-// Serve decodes a frame and passes its requests to submit. The results go to part, if the sender
-// accepts parts, and finally to respond. A nil part means that the connection cannot carry parts. A
-// nil submit means that this node does not lead.
+// Serve decodes a frame and passes its requests to submit. The results go to part, and the last
+// ones to respond. A nil part means that the connection cannot carry parts. A nil submit means that
+// this node does not lead.
 func Serve(data []byte, submit func([]request.Request), part, respond func([]byte)) {
 	all, err := decode(data)
-	if err != nil || len(all) == 0 || data[0]&AcceptsParts != 0 && part == nil {
+	if err != nil || len(all) == 0 || data[0]&AcceptsParts == 0 || part == nil {
 		respond(nil)
 		return
-	}
-	if data[0]&AcceptsParts == 0 {
-		part = nil
 	}
 	results := newResponder(len(all), part, respond)
 	requests := make([]request.Request, 0, len(all))

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/optest"
@@ -25,6 +24,22 @@ func outcomes(results []result) (all []request.Outcome) {
 		all = append(all, r.Outcome)
 	}
 	return all
+}
+
+// encodeResponse returns the single part for results that are ready together.
+func encodeResponse(results []result) []byte {
+	r := responder{results: slices.Clone(results)}
+	for i := range results {
+		r.unsent = append(r.unsent, i)
+	}
+	return r.encodePart()
+}
+
+// decodeResponse gives an unknown outcome to each result that the part lacks, as a forwarder does.
+func decodeResponse(data []byte, requests int) []result {
+	results := slices.Repeat([]result{{Outcome: request.Unknown}}, requests)
+	DecodePart(data, requests, func(i int, r result) { results[i] = r })
+	return results
 }
 
 func TestRoundTrip(t *testing.T) {
@@ -47,7 +62,7 @@ func TestRoundTrip(t *testing.T) {
 		done(command.OK(), command.Integer(4)),
 		{Outcome: request.Unknown, Replies: []command.Reply{command.Nil()}},
 	}
-	if got := DecodeResponse(encodeResponse(results), 2); !reflect.DeepEqual(got, results) {
+	if got := decodeResponse(encodeResponse(results), 2); !reflect.DeepEqual(got, results) {
 		t.Fatalf("results %+v", got)
 	}
 }
@@ -56,12 +71,9 @@ func TestRoundTrip(t *testing.T) {
 func TestTruncatedResponseIsUnknown(t *testing.T) {
 	whole := encodeResponse([]result{done(command.OK()), done(command.OK())})
 	for cut := 1; cut < len(whole); cut++ {
-		if got := DecodeResponse(whole[:cut], 2); got[1].Outcome != request.Unknown {
+		if got := decodeResponse(whole[:cut], 2); got[1].Outcome != request.Unknown {
 			t.Fatalf("cut at %d: outcome %d", cut, got[1].Outcome)
 		}
-	}
-	if got := DecodeResponse(nil, 1); got[0].Outcome != request.NotProposed {
-		t.Fatalf("an empty response has outcome %d", got[0].Outcome)
 	}
 }
 
@@ -87,7 +99,7 @@ func TestRepliesBeyondFrameLimitArriveOnRetry(t *testing.T) {
 			frames > 2*requests*each*command.MaxValueBytes/peer.MaxFrameSize {
 			t.Fatalf("response %d has %d bytes", frames, len(response))
 		}
-		for i, r := range DecodeResponse(response, len(open)) {
+		for i, r := range decodeResponse(response, len(open)) {
 			got[open[i]] = append(got[open[i]], r.Replies...)
 			complete := len(got[open[i]]) == each
 			if complete && r.Outcome != request.Done || !complete && r.Outcome != request.Unknown {
@@ -99,11 +111,11 @@ func TestRepliesBeyondFrameLimitArriveOnRetry(t *testing.T) {
 
 func TestOversizedReplyIsRejectedAlone(t *testing.T) {
 	large, small := done(command.Bulk(make([]byte, peer.MaxFrameSize))), done(command.OK())
-	got := outcomes(DecodeResponse(encodeResponse([]result{small, large, small}), 3))
+	got := outcomes(decodeResponse(encodeResponse([]result{small, large, small}), 3))
 	if !slices.Equal(got, []request.Outcome{request.Done, request.Unknown, request.Done}) {
 		t.Errorf("behind another reply: %v", got)
 	}
-	got = outcomes(DecodeResponse(encodeResponse([]result{large, small}), 2))
+	got = outcomes(decodeResponse(encodeResponse([]result{large, small}), 2))
 	if !slices.Equal(got, []request.Outcome{request.TooLarge, request.Done}) {
 		t.Errorf("as the first reply: %v", got)
 	}
@@ -115,14 +127,15 @@ func TestUndecodableCommandFailsOnlyItsRequest(t *testing.T) {
 		"unknown kind": {1, 0xff, 0xff, 3, 2, 0, 0},
 		"malformed":    {1, byte(command.KindClockOffset), 3, 0, 0, 0x80},
 	} {
-		var response []byte
-		data := slices.Concat([]byte{byte(request.Commands), 3}, good, bad, good)
+		results := make([]result, 3)
+		data := slices.Concat([]byte{byte(request.Commands) | AcceptsParts, 3}, good, bad, good)
+		put := func(part []byte) { DecodePart(part, 3, func(i int, r result) { results[i] = r }) }
 		Serve(data, func(requests []request.Request) {
 			for _, r := range requests {
 				r.Done(done(command.OK()))
 			}
-		}, nil, func(data []byte) { response = data })
-		for i, r := range DecodeResponse(response, 3) {
+		}, put, put)
+		for i, r := range results {
 			if r.Outcome != request.Done || len(r.Replies) != 1 || r.Replies[0].IsError() != (i == 1) {
 				t.Errorf("%s, request %d: %+v", name, i, r)
 			}
@@ -130,31 +143,34 @@ func TestUndecodableCommandFailsOnlyItsRequest(t *testing.T) {
 	}
 }
 
-func TestPartsAreSentOnlyIfAccepted(t *testing.T) {
+func TestResultDoesNotWaitForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for flag, want := range map[byte]int{0: 0, AcceptsParts: 1} {
-			one := optest.Numbered(1, optest.Set("a"))
-			data := Encode(request.Commands, []request.Request{one, one})
-			data[0] |= flag
-			var requests []request.Request
-			parts, response := make(chan []byte, 2), make(chan []byte, 1)
-			Serve(data, func(all []request.Request) { requests = all },
-				func(data []byte) { parts <- data }, func(data []byte) { response <- data })
-			requests[1].Done(done(command.OK()))
-			time.Sleep(2 * partDelay)
-			requests[0].Done(done(command.OK()))
-			var last []result
-			if flag == 0 {
-				last = DecodeResponse(<-response, 2)
-			} else {
-				DecodePart(<-response, 2, func(_ int, r result) { last = append(last, r) })
-			}
-			if len(parts) != want ||
-				!slices.Equal(outcomes(last), slices.Repeat([]request.Outcome{request.Done}, 2-want)) {
-				t.Errorf("flag %x: %d parts, and the response has %+v", flag, len(parts), last)
-			}
+		one := optest.Numbered(1, optest.Set("a"))
+		data := Encode(request.Commands, []request.Request{one, one})
+		data[0] |= AcceptsParts
+		var requests []request.Request
+		parts, response := make(chan []byte, 2), make(chan []byte, 1)
+		Serve(data, func(all []request.Request) { requests = all },
+			func(data []byte) { parts <- data }, func(data []byte) { response <- data })
+		requests[1].Done(done(command.OK()))
+		first := outcomes(decodeResponse(<-parts, 2))
+		requests[0].Done(done(command.OK()))
+		last := outcomes(decodeResponse(<-response, 2))
+		if !slices.Equal(first, []request.Outcome{request.Unknown, request.Done}) ||
+			!slices.Equal(last, []request.Outcome{request.Done, request.Unknown}) {
+			t.Errorf("the part has %v, and the response %v", first, last)
 		}
 	})
+}
+
+func TestFrameWithoutPartsIsRefused(t *testing.T) {
+	data := Encode(request.Commands, []request.Request{optest.Numbered(1, optest.Set("a"))})
+	response := []byte("none")
+	Serve(data, func([]request.Request) { t.Error("the request was submitted") },
+		func([]byte) {}, func(data []byte) { response = data })
+	if len(response) != 0 {
+		t.Errorf("the response is %q", response)
+	}
 }
 
 func TestPartsKeepFrameLimit(t *testing.T) {
@@ -209,8 +225,10 @@ func FuzzDecodeFrame(f *testing.F) {
 func FuzzDecodeResponse(f *testing.F) {
 	f.Add(encodeResponse([]result{done(command.OK())}), uint8(1))
 	f.Fuzz(func(t *testing.T, data []byte, requests uint8) {
-		if got := DecodeResponse(data, int(requests)); len(got) != int(requests) {
-			t.Fatalf("%d results for %d requests", len(got), requests)
-		}
+		DecodePart(data, int(requests), func(i int, _ result) {
+			if i < 0 || i >= int(requests) {
+				t.Fatalf("result %d of %d", i, requests)
+			}
+		})
 	})
 }

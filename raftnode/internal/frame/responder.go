@@ -14,7 +14,7 @@ const partDelay = time.Millisecond
 
 // responder collects the results of one frame, which arrive one by one, and sends them back.
 type responder struct {
-	part    func([]byte) // nil if the sender needs a single response
+	part    func([]byte)
 	respond func([]byte)
 
 	mu      sync.Mutex
@@ -35,12 +35,6 @@ func (r *responder) put(index int, result request.Result) {
 	defer r.mu.Unlock()
 	r.results[index] = result
 	r.missing--
-	if r.part == nil {
-		if r.missing == 0 {
-			r.respond(encodeResponse(r.results))
-		}
-		return
-	}
 	r.unsent = append(r.unsent, index)
 	switch {
 	case r.missing == 0:
@@ -63,7 +57,8 @@ func (r *responder) flush() {
 	}
 }
 
-// encodePart consumes the unsent results, and truncates them as encodeResponse does. r.mu is held.
+// encodePart consumes the unsent results. Replies that exceed the peer port's limit are omitted and
+// reported as unknown, so the sender retries their commands under the same numbers. r.mu is held.
 func (r *responder) encodePart() []byte {
 	const minBytes = minResultBytes + binary.MaxVarintLen32
 	data := binary.AppendUvarint(nil, uint64(len(r.unsent)))

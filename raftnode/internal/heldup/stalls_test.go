@@ -155,30 +155,6 @@ func TestShortDelayAtProxyIsOnlyStall(t *testing.T) {
 	}
 }
 
-func TestUnfinalizedClusterKeepsItsFormatsAndRule(t *testing.T) {
-	pop := command.PopWait{Op: command.ListPop{Names: unlock.Names, Count: 1}}
-	for _, length := range []time.Duration{time.Second, time.Second + pause.Interval} {
-		for _, inTransit := range []bool{false, true} {
-			p := startPair(&pair{probeInterval: 300 * ms, unfinalized: true})
-			arrival := pause.Arrival{At: p.now}
-			delay := p.follower.MeasureDelay(arrival)
-			p.passTime(length, followerPaused)
-			if !inTransit {
-				delay = p.follower.MeasureDelay(arrival)
-			}
-			op := p.deliver(t, delay, unlock)
-			heldUp, marked := op.(command.HeldUp)
-			if delay.Stall != (request.Stall{}) || marked != (length > time.Second) ||
-				marked && heldUp.Index != 6200 || !marked && op.Kind() != unlock.Kind() {
-				t.Errorf("after %s, the delay is %+v and the op %+v", length, delay, op)
-			}
-			if op := p.deliver(t, delay, pop); op.Kind() != pop.Kind() {
-				t.Errorf("after %s, the pop is %+v", length, op)
-			}
-		}
-	}
-}
-
 func TestOutagesAreBounded(t *testing.T) {
 	o := newOutages(ms)
 	for i := range 10 * maxOutages {
@@ -191,26 +167,17 @@ func TestOutagesAreBounded(t *testing.T) {
 
 func TestPacketAtEndOfLongPauseKeepsRuleForGrants(t *testing.T) {
 	for _, c := range []struct {
-		unfinalized bool
-		later       time.Duration
-		want        command.Op
+		later time.Duration
+		want  command.Late
 	}{
-		{false, time.Second, command.Late{GrantsFrom: 7201, WritesFrom: 7101}},
-		{false, 2750 * ms, command.Late{GrantsFrom: 8951}},
-		{true, 2750 * ms, command.HeldUp{Index: 6200}},
+		{time.Second, command.Late{GrantsFrom: 7201, WritesFrom: 7101}},
+		{2750 * ms, command.Late{GrantsFrom: 8951}},
 	} {
-		p := startPair(&pair{probeInterval: 300 * ms, unfinalized: c.unfinalized})
+		p := startPair(&pair{probeInterval: 300 * ms})
 		arrival := pause.Arrival{At: p.now, Later: c.later}
 		p.passTime(3*time.Second, followerPaused)
-		got := p.deliver(t, p.follower.MeasureDelay(arrival), unlock)
-		switch op := got.(type) {
-		case command.Late:
-			op.Op = nil
-			got = op
-		case command.HeldUp:
-			op.Op = nil
-			got = op
-		}
+		got, _ := p.deliver(t, p.follower.MeasureDelay(arrival), unlock).(command.Late)
+		got.Op = nil
 		if got != c.want {
 			t.Errorf("with a packet after %s: got %+v, want %+v", c.later, got, c.want)
 		}

@@ -12,7 +12,6 @@ import (
 type pair struct {
 	now, probeInterval time.Duration
 	electionTimeout    time.Duration
-	unfinalized        bool
 	follower, leader   *Tracker
 }
 
@@ -41,7 +40,6 @@ func (p *pair) newTracker() *Tracker {
 	return NewTracker(Config{
 		Pauses:        pause.NewMonitor(func() time.Duration { return p.now }),
 		ProbeInterval: p.probeInterval, ElectionTimeout: p.electionTimeout,
-		HasLate: func() bool { return !p.unfinalized },
 	})
 }
 

@@ -72,8 +72,8 @@ func (p *Pasts) Retain(members map[peer.NodeID]string, former int) {
 // past is what one member knows of another. Unknown values are 0.
 type past struct {
 	term, commit uint64
-	commitTerm   uint64 // of the entry at commit; older builds do not send it
-	// witnessCommit is the witness's own commit index. Release 0.10 does not send it.
+	commitTerm   uint64 // of the entry at commit
+	// witnessCommit is the witness's own commit index.
 	witnessCommit uint64
 }
 

@@ -124,9 +124,6 @@ func (p *proposer) run(ctx context.Context) {
 }
 
 func (p *proposer) schedule(arrived []request.Request) {
-	if !p.scheduler.AllowLarge { // the version never falls, and reading it waits for Apply
-		p.scheduler.AllowLarge = p.Machine.Version() >= command.VersionCapacity
-	}
 	now := p.clock.monotonic()
 	for i := range arrived {
 		p.scheduler.Add(arrived[i], now)

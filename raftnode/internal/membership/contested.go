@@ -12,7 +12,7 @@ const contestedPause = 10 * time.Second
 
 // Contested is told that gossip shows another node under this node's ID, with that peer address.
 func (m *Manager) Contested(err error, peerAddress string) {
-	if m.Servers().isCopy(m.self(), m.config.Address.Reached(), peerAddress) {
+	if m.Servers().isCopy(m.self(), peerAddress) {
 		m.config.OnFatal(err)
 		return
 	}
@@ -29,7 +29,6 @@ func (m *Manager) Contested(err error, peerAddress string) {
 // could stop the cluster. The handshake refuses the other node, and this rule stops it. But a node
 // with the same peer address may be a copy with the same settings. The handshake cannot tell the
 // two apart, and both could vote.
-func (s Servers) isCopy(self peer.Target, reached, otherAddress string) bool {
-	return otherAddress == reached || otherAddress == self.Address ||
-		!slices.Contains(s.VotersExcept(""), self)
+func (s Servers) isCopy(self peer.Target, otherAddress string) bool {
+	return otherAddress == self.Address || !slices.Contains(s.VotersExcept(""), self)
 }

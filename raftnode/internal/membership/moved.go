@@ -244,6 +244,5 @@ func (m *Manager) readdress(ctx context.Context, nodeID, address string) error {
 }
 
 func (m *Manager) wantsMove(own raft.Server) bool {
-	address := m.config.Address
-	return wantsMove(own, address.Reached(), address.Shown(), m.config.Machine.Version())
+	return wantsMove(own, m.config.Address.Reached())
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -112,11 +111,10 @@ func TestIsCopy(t *testing.T) {
 	}{
 		"voter at its address":     {target("a"), "c:1", false},
 		"the same address":         {target("a"), "a:1", true},
-		"the advertised address":   {target("a"), "name:1", true},
 		"voter at another address": {peer.Target{NodeID: "a", Address: "c:1"}, "a:1", true},
 		"non-voter":                {target("n"), "c:1", true},
 	} {
-		if got := servers.isCopy(c.self, "name:1", c.other); got != c.want {
+		if got := servers.isCopy(c.self, c.other); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
@@ -124,18 +122,15 @@ func TestIsCopy(t *testing.T) {
 
 func TestWantsMove(t *testing.T) {
 	for name, c := range map[string]struct {
-		own            raft.Server
-		reached, shown string
-		version        uint32
-		want           bool
+		own     raft.Server
+		reached string
+		want    bool
 	}{
-		"unchanged":                  {servers[0], "a:1", "a:1", fsm.NewestVersion, false},
-		"no member":                  {raft.Server{}, "a:1", "a:1", fsm.NewestVersion, false},
-		"moved":                      {servers[0], "c:1", "c:1", fsm.OldestVersion, true},
-		"renamed, may be downgraded": {servers[0], "name:1", "a:1", fsm.OldestVersion, false},
-		"renamed":                    {servers[0], "name:1", "a:1", fsm.NewestVersion, true},
+		"unchanged": {servers[0], "a:1", false},
+		"no member": {raft.Server{}, "a:1", false},
+		"moved":     {servers[0], "c:1", true},
 	} {
-		if got := wantsMove(c.own, c.reached, c.shown, c.version); got != c.want {
+		if got := wantsMove(c.own, c.reached); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -7,7 +7,7 @@ const (
 	// cluster stores the replies for these.
 	MaxNumbered = 4096
 	// MaxPlainBytes is the largest command that fits into an ordinary log entry, beside the entry's
-	// header and its own ID. From command.VersionCapacity on, an entry may hold one larger command.
+	// header and its own ID. An entry may hold one larger command.
 	MaxPlainBytes = command.MaxEntryBytes - 512
 	// BytesPerWeight is the size that costs a node about as much as one plain command.
 	BytesPerWeight = 256

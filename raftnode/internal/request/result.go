@@ -20,7 +20,7 @@ const (
 	// frame. Nothing was changed.
 	TooLarge Outcome = 5
 	// Deferred is NotProposed because the last command with a reply was slow, or the request has
-	// needed many entries. It is sent only from command.VersionCapacity on.
+	// needed many entries.
 	Deferred Outcome = 6
 	// ReplyLost means that the first of them is a read that ran in an earlier attempt, and whose reply
 	// was too large to store. It is sent only from command.VersionStoredReads on. If the first is a

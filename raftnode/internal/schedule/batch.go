@@ -82,19 +82,18 @@ func (l lane) ordered() bool { return !l.session.IsZero() && l.number != 0 }
 // size and budget account for all commands in slots and tail, and written has the names that those
 // commands list as writes. A command that overwrites a name in written is left for a later batch.
 type packer struct {
-	slots      []slot
-	tail       []slot // commands that end sessions, which come last
-	size       command.EntrySize
-	budget     int  // the cost that may still be added
-	allowLarge bool // one large command may exceed the limits, and ends the batch
-	full       bool
-	written    request.WriteSet
-	lanes      map[lane]struct{} // those with commands in this batch or in flight
+	slots   []slot
+	tail    []slot // commands that end sessions, which come last
+	size    command.EntrySize
+	budget  int // the cost that may still be added
+	full    bool
+	written request.WriteSet
+	lanes   map[lane]struct{} // those with commands in this batch or in flight
 }
 
-func newPacker(inFlight []*Batch, reserved command.EntrySize, allowLarge bool) *packer {
+func newPacker(inFlight []*Batch, reserved command.EntrySize) *packer {
 	p := &packer{
-		size: reserved.Plus(0, EntryOverhead), budget: maxBatchCost, allowLarge: allowLarge,
+		size: reserved.Plus(0, EntryOverhead), budget: maxBatchCost,
 		lanes: map[lane]struct{}{},
 	}
 	for _, b := range inFlight {
@@ -158,8 +157,9 @@ func (p *packer) fits(s slot) bool {
 	switch {
 	case p.full:
 		return false
-	case p.allowLarge && s.large() && p.size.Plus(1, 0).Fits():
-		// If it needed an empty entry, keepalives could keep it out of every one.
+	case s.large() && p.size.Plus(1, 0).Fits():
+		// One large command may exceed the limits, and ends the batch. If it needed an empty entry,
+		// keepalives could keep it out of every one.
 	case !size.Fits() || p.budget <= 0:
 		p.full = true
 		return false

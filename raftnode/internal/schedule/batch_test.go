@@ -16,7 +16,7 @@ func newItem(lane uint64, ops ...command.Op) *item {
 
 // pack offers one request of each connection, and returns how many commands of each were taken.
 func pack(requests ...ops) (taken []int, b *Batch) {
-	p := newPacker(nil, command.EntrySize{}, false)
+	p := newPacker(nil, command.EntrySize{})
 	for i, one := range requests {
 		taken = append(taken, p.offer(newItem(uint64(i+1), one...)))
 	}
@@ -76,7 +76,7 @@ func TestS07_CommandsThatEndSessionsComeLast(t *testing.T) {
 
 func TestS07_ConnectionIsInOneBatchAtATime(t *testing.T) {
 	inFlight := []*Batch{{items: []*item{newItem(1, optest.SetNX("a"))}}}
-	p := newPacker(inFlight, command.EntrySize{}, false)
+	p := newPacker(inFlight, command.EntrySize{})
 	for i, c := range []struct {
 		lane uint64
 		want int
@@ -90,7 +90,7 @@ func TestS07_ConnectionIsInOneBatchAtATime(t *testing.T) {
 // The leader's own commands count against the same limits as those of clients.
 func TestBatchEndsAtEntryLimits(t *testing.T) {
 	for reserved := range 4 {
-		p := newPacker(nil, command.EntrySize{Commands: reserved}, false)
+		p := newPacker(nil, command.EntrySize{Commands: reserved})
 		p.budget = 2 * command.MaxCommandsPerEntry
 		taken := p.offer(newItem(1, slices.Repeat(ops{optest.Get("k")}, p.budget)...))
 		if taken+reserved != command.MaxCommandsPerEntry {
@@ -99,8 +99,10 @@ func TestBatchEndsAtEntryLimits(t *testing.T) {
 	}
 	for extra, want := range map[int]int{-1: 1, 0: 1, 1: 0} {
 		it := newItem(1, optest.Get("k"))
-		it.Encoded[0] = make([]byte, command.MaxEntryBytes-EntryOverhead-1000+extra)
-		p := newPacker(nil, command.EntrySize{Commands: 1, Bytes: 1000}, false)
+		it.Encoded[0] = make([]byte, 1000+extra)
+		p := newPacker(nil, command.EntrySize{
+			Commands: 1, Bytes: command.MaxEntryBytes - EntryOverhead - 1000,
+		})
 		if taken := p.offer(it); taken != want {
 			t.Errorf("%d bytes beyond the limit: %d commands taken", extra, taken)
 		}

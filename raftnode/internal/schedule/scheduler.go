@@ -25,7 +25,7 @@ const (
 
 // Scheduler holds the requests of one leader term. It is not safe for concurrent use: the
 // goroutine of the term's proposer makes all calls, and the Done of each request runs inside such a
-// call. The proposer sets the exported fields. Only AllowLarge changes later, from false to true.
+// call. The proposer sets the exported fields, which never change.
 //
 // Invariants, between calls:
 //   - Each request without a result is in exactly one of keepalives, queue and slow.items, also
@@ -39,8 +39,6 @@ type Scheduler struct {
 	MaxInFlight int
 	// SessionResources returns how many locks, waiters and memberships a session has.
 	SessionResources func(command.SessionID) int
-	// AllowLarge is set once the cluster has command.VersionCapacity.
-	AllowLarge bool
 
 	keepalives []*item
 	queue      request.FairQueue[*item]
@@ -88,7 +86,7 @@ func (s *Scheduler) Queued() int { return s.queuedKeepalives + s.queuedCommands 
 func (s *Scheduler) Add(r request.Request, now time.Duration) {
 	keepalive := r.Class == request.Keepalives
 	switch {
-	case slices.ContainsFunc(r.Encoded, s.tooLarge):
+	case slices.ContainsFunc(r.Encoded, tooLarge):
 		r.Done(request.Result{Outcome: request.TooLarge})
 	case keepalive && s.queuedKeepalives < maxKeepalives:
 		s.queuedKeepalives += len(r.Ops)
@@ -112,11 +110,8 @@ func (s *Scheduler) addCommands(it *item, now time.Duration) {
 	}
 }
 
-func (s *Scheduler) tooLarge(encoded []byte) bool {
-	if (command.EntrySize{Commands: 1, Bytes: EntryOverhead + len(encoded)}).Fits() {
-		return false
-	}
-	return !s.AllowLarge || len(encoded) > command.MaxRequestBytes+command.OpOverheadBytes
+func tooLarge(encoded []byte) bool {
+	return len(encoded) > command.MaxRequestBytes+command.OpOverheadBytes
 }
 
 // Due reports whether the waiting commands are worth a batch. A positive wait is the time after
@@ -160,7 +155,7 @@ func (s *Scheduler) awaitsRelease() bool {
 // Next chooses the commands for a log entry that already holds reserved. The batch may be empty.
 // The scheduler does not change until Start is called.
 func (s *Scheduler) Next(now time.Duration, reserved command.EntrySize) *Batch {
-	p := newPacker(s.inFlight, reserved, s.AllowLarge)
+	p := newPacker(s.inFlight, reserved)
 	p.offerKeepalives(s.keepalives, s.queuedCommands > 0)
 	if s.slow.hasTurn(now, s.queue.All()) && p.offerAll(slices.Values(s.slow.items)) > 0 {
 		return p.batch(true)
@@ -228,7 +223,7 @@ func (s *Scheduler) Applied(b *Batch, report Report, now time.Duration) (again i
 		case it.windowFull:
 			s.finish(it, request.NotProposed) // its node resends it with a higher low-water mark
 		case (it == cause || it.entries >= maxEntriesPerRequest) && len(it.replies) > 0 &&
-			laneOf(it).ordered() && s.AllowLarge:
+			laneOf(it).ordered():
 			// The rest might wait here for minutes, and exhaust the numbers of its node meanwhile.
 			// The commands of a lane run in order, so none of the rest has run.
 			s.finish(it, request.Deferred)

@@ -28,7 +28,7 @@ type event struct {
 }
 
 func newSimulation(maxInFlight int) *simulation {
-	return &simulation{Scheduler: Scheduler{MaxInFlight: maxInFlight, AllowLarge: true}}
+	return &simulation{Scheduler: Scheduler{MaxInFlight: maxInFlight}}
 }
 
 func (s *simulation) after(d time.Duration, run func()) {
@@ -178,7 +178,7 @@ func TestLargeCommandsAlternateWithOthers(t *testing.T) {
 }
 
 func TestRequestThatNeedsManyEntriesIsDeferred(t *testing.T) {
-	s := Scheduler{MaxInFlight: 1, AllowLarge: true}
+	s := Scheduler{MaxInFlight: 1}
 	var result request.Result
 	r := optest.Numbered(1, slices.Repeat([]command.Op{optest.Script("", "a")}, 100)...)
 	r.Done = func(done request.Result) { result = done }

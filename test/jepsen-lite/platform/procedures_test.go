@@ -32,8 +32,8 @@ func (s *service) change(arguments ...string) {
 // forbidFounding is the last step of an installation.
 func (s *service) forbidFounding() { s.change("--formed") }
 
-// olderRelease is the last one whose newest machine version is 14.
-const olderRelease = "0.13"
+// olderRelease is the last one whose newest machine version is 15.
+const olderRelease = "0.14"
 
 // foundWithOlderRelease founds a cluster with fixed members, and adopts the bundle by restarts in
 // place. Only such a cluster waits for a finalization: if its founders could have run a newer
@@ -64,7 +64,7 @@ func (s *service) foundWithOlderRelease() {
 // machineVersion upgrades a cluster that is held at the previous machine version, goes back before
 // the finalization, and upgrades again.
 func (s *service) machineVersion() {
-	const previous = 14
+	const previous = 15
 	settings := s.path("cluster/settings.toml")
 	lifted := readFile(s.t, settings)
 	held := fmt.Sprintf("machine-version = %d\n%s", previous, lifted)

@@ -227,9 +227,6 @@ func (e *expectation) compareSettings(m *memberHealth, node *expectedNode) {
 		if !reported || got == want || slices.Contains(secretFlags, flag) || inChart && fromChart {
 			continue
 		}
-		if flag == "tokens-from-clock" && want == "" {
-			continue // a node of release 0.13 reports false for the default
-		}
 		difference := fmt.Sprintf("its %s is %q, but %q by %s", flag, got, want, e.path(file))
 		switch {
 		case e.record.Voters > 0 && !named && isPlatformFlag(flag):

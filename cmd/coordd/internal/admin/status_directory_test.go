@@ -105,16 +105,21 @@ func TestSettingsOfPodsMayHaveVariables(t *testing.T) {
 	}
 }
 
-// A node of release 0.13 reports false if the setting is absent.
-func TestDefaultOfTokensFromClockIsNoDifference(t *testing.T) {
-	for setting, problems := range map[string]int{"": 0, "tokens-from-clock = true": 1} {
+func TestTokensFromClockIsCompared(t *testing.T) {
+	for _, c := range []struct {
+		setting, reported string
+		problems          int
+	}{
+		{"", "", 0}, {"", "false", 1},
+		{"tokens-from-clock = true", "true", 0}, {"tokens-from-clock = true", "", 1},
+	} {
 		dir := t.TempDir()
 		mustInit(t, dir, "a")
-		writeFile(t, dir, settingsFile, setting)
+		writeFile(t, dir, settingsFile, c.setting)
 		e := mustExpect(t, dir, "")
-		m := &memberHealth{settings: map[string]string{"tokens-from-clock": "false"}}
-		if e.compareSettings(m, &e.nodes[0]); len(m.Problems) != problems {
-			t.Errorf("with %q: %q", setting, m.Problems)
+		m := &memberHealth{settings: map[string]string{"tokens-from-clock": c.reported}}
+		if e.compareSettings(m, &e.nodes[0]); len(m.Problems) != c.problems {
+			t.Errorf("%+v: %q", c, m.Problems)
 		}
 	}
 }

@@ -124,7 +124,7 @@ func inspectBeforeForce(
 	case refused: // the forced unlock has its own permission and checks
 		return client.LockDetails{}, nil
 	case seen.Mode == "redis" && !force.Now && force.ID == "":
-		// The cluster checks this too, but not before its upgrade from 0.13 is finalized.
+		// The cluster refuses this too, but its message cannot name the flag.
 		return seen, cli.Fail(cli.ExitFailure, fmt.Errorf("%q is a Redis key, whose holder cannot be "+
 			"told to stop: nothing was done; stop the holder, and then add --now", name))
 	case isMultiLock(seen.LockInfo) && force.ID == "":

@@ -88,7 +88,6 @@ spec:
             - {{ quote . }}
             {{- end }}
           {{- if .Values.insecure }}
-          # An image of release 0.13 ignores this variable, but would refuse the flag.
           env: [{name: COORDD_INSECURE, value: "true"}]
           {{- end }}
           ports:

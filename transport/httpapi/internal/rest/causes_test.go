@@ -135,8 +135,6 @@ func TestOversizedRequestIsNeverRetried(t *testing.T) {
 
 func TestLimitsThatMayPassAreRetriedLater(t *testing.T) {
 	for _, text := range []string{
-		"a lock's name has at most 512 bytes; this one has 4096",
-		"a key of 4096 bytes is too long; the limit is 512",
 		"one lock has at most 64 names; 65 were asked for",
 		"there are 200000 sessions, which is the limit; none was opened",
 		"4096 clients are waiting for 'a name of 5000 bytes is too long;', which is the limit",
