@@ -11,7 +11,7 @@ import pytest
 from conftest import GRANTED, QUEUED, FakeNode, Suspend, eventually
 
 import coordd.asyncio
-from coordd import CoorddError, Locker, _connection, _engine, _hold
+from coordd import CoorddError, Locker, _acquire, _connection, _engine, _session
 
 
 def cycle(locker: Locker) -> None:
@@ -50,7 +50,7 @@ def test_waiter_that_leaves_a_silent_node_keeps_its_place(node: FakeNode) -> Non
 def test_further_connection_opens_beyond_the_limit_of_waits(
     node: FakeNode, monkeypatch: pytest.MonkeyPatch, waits: int, connections: int
 ) -> None:
-    monkeypatch.setattr(_engine, "MAX_WAITS", 5)
+    monkeypatch.setattr(_engine, "MAX_SUBSCRIPTIONS", 5)
     node.queues, locker, results = True, Locker(node.address), []
     for _ in range(waits):
         results.append(start_cycle(locker))
@@ -64,7 +64,7 @@ def test_further_connection_opens_beyond_the_limit_of_waits(
 def test_burst_of_waits_overfills_no_connection(
     node: FakeNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_engine, "MAX_WAITS", 5)
+    monkeypatch.setattr(_engine, "MAX_SUBSCRIPTIONS", 5)
     node.queues, locker = True, coordd.asyncio.Locker(node.address)
 
     async def wait() -> None:
@@ -93,7 +93,8 @@ def test_answered_renewal_counts_although_the_next_is_not(node: FakeNode, suspen
     node.script["SESSION.RENEW"] = [renewed, b""]
 
     def is_extended() -> bool:
-        return any(s.deadline - coordd._time.now() > 5000 for s in set(locker._engine().sessions))
+        sessions = [c for c in list(locker._engine().calls) if isinstance(c, _session.Session)]
+        return any(session.deadline - coordd._time.now() > 5000 for session in sessions)
 
     with locker.lock("a", wait=30, ttl=3000), locker.lock("b", wait=30, ttl=3000):
         suspend(1001)
@@ -138,7 +139,8 @@ def test_new_connection_looks_up_old_names_of_unused_endpoints(
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     locker = Locker(f"{node.address},spare.test:{node.server_address[1]}")
     cycle(locker)
-    eventually(lambda: all(endpoint.addresses for endpoint in locker._engine().nodes.endpoints))
+    (nodes,) = locker._engine().connector.args
+    eventually(lambda: all(endpoint.addresses for endpoint in nodes.endpoints))
     suspend(seconds)
     node.disconnect()
     cycle(locker)
@@ -146,7 +148,7 @@ def test_new_connection_looks_up_old_names_of_unused_endpoints(
 
 
 @pytest.mark.parametrize(
-    ("owner", "name"), [(_connection.Connection, "_read"), (_hold.Hold, "handle_outcome")]
+    ("owner", "name"), [(_connection.Connection, "_read"), (_acquire.Acquire, "_on_outcome")]
 )
 def test_unexpected_error_reaches_the_caller_and_costs_no_lock(
     node: FakeNode, monkeypatch: pytest.MonkeyPatch, owner: type, name: str

@@ -33,7 +33,7 @@ def cycle(locker: FakeLocker, name: object = "a", wait: float = 0, **options: ob
 
 
 def enqueue(locker: FakeLocker, call: Callable[[], object]) -> Future[object]:
-    waits = locker._engine().acquires[0].waits
+    waits = locker._engine().acquires[0]._subscribers
     before, result = len(waits), ThreadPoolExecutor(1).submit(call)
     eventually(lambda: len(waits) > before)
     return result
@@ -92,10 +92,27 @@ def test_outage_refuses_calls_and_ends_holds(suspend: Suspend) -> None:
             cycle(locker, "b", math.inf)
         with pytest.raises(Unavailable):
             locker.holder("a")
+        suspend(11)
+        eventually(lambda: locker._engine().renewals.problem)
         held.check()
-        suspend(25)
+        suspend(14)
     locker.set_available(True)
     cycle(locker)
+
+
+def test_outage_keeps_waits_and_ends_in_time_for_a_renewal(suspend: Suspend) -> None:
+    locker = FakeLocker()
+    locker.take("b")
+    with locker.lock("a", wait=0) as held:
+        waiting = enqueue(locker, lambda: cycle(locker, "b", math.inf))
+        locker.set_available(False)
+        suspend(11)
+        eventually(lambda: locker._engine().renewals.problem)
+        locker.release("b")
+        assert not waiting.done()
+        locker.set_available(True)
+        assert waiting.result(20) > held.token
+        eventually(lambda: held._block.safe_seconds() > 20)
 
 
 def test_max_hold_frees_the_lock_of_done_work(suspend: Suspend) -> None:
@@ -114,7 +131,7 @@ def test_all_waiting_threads_see_the_end(is_lost: bool) -> None:
     with ThreadPoolExecutor(20) as pool, locker.lock("a", wait=0, ttl=3000) as held:
         assert not held.wait_lost(0.01)
         results = [pool.submit(held.wait_lost) for _ in range(20)]
-        eventually(lambda: len(held._block.hold.watchers) == 20)
+        eventually(lambda: len(held._block.watchers) == 20)
         if is_lost:
             locker.lose("a")
             assert all(result.result(20) for result in results)
@@ -180,6 +197,8 @@ def test_once_marks_only_work_that_succeeds(suspend: Suspend) -> None:
         locker.once("job", 1, lambda _: cycle(locker, "job"))
     with pytest.raises(LockLost):
         locker.once("job", 1, lambda _: locker.lose("job"))
+    with pytest.raises(StopIteration):
+        locker.once("job", 1, lambda _: next(iter([])))
     with closing(asyncio.sleep(0)) as coroutine, pytest.raises(TypeError):
         locker.once("job", 1, lambda _: coroutine)
     assert locker.once("job", 1, work, keep=60) is Outcome.RAN

@@ -16,7 +16,7 @@ import pytest
 from conftest import FakeNode, eventually, write_certificate
 
 import coordd.asyncio
-from coordd import LockBusy, Locker, LockLost, Unavailable, _sleeper, _tasks
+from coordd import LockBusy, Locker, LockLost, Unavailable, _sleeper
 
 PATCHES = {
     "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
@@ -155,8 +155,7 @@ def test_end_of_a_block_returns_while_the_engine_is_stalled(node: FakeNode) -> N
 def test_stalled_engine_hides_no_loss_and_prolongs_no_call(
     node: FakeNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in _sleeper, _tasks:
-        monkeypatch.setattr(module, "STALL_SECONDS", 0.05)
+    monkeypatch.setattr(_sleeper, "STALL_SECONDS", 0.05)
     threads, tasks = Locker(node.address), coordd.asyncio.Locker(node.address)
     resumed = threading.Event()
 

@@ -11,7 +11,7 @@ coordd.asyncio has the same Locker for "async with", and coordd.testing has fake
 
 from ._errors import CoorddError, LockBusy, LockerClosed, LockLost, Misconfigured, Unavailable
 from ._events import Event
-from ._locker import Held
+from ._held import Held
 from ._once import Outcome
 from ._query import Holder
 from ._threads import Locker

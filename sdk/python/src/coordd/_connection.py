@@ -7,23 +7,15 @@ import ssl
 from collections.abc import Sequence
 from contextlib import suppress
 from selectors import EVENT_READ, EVENT_WRITE
-from typing import Protocol
 
 from . import _resp, _time
 from ._endpoint import Endpoint
 from ._errors import NodeError, NodeRefused, NodeSilent
+from ._link import Listener
 from ._loop import Loop, Timer
-from ._resp import Command, Push, Reply
+from ._resp import Command, Push
 
 _READ_BYTES = 1 << 16
-
-
-class Listener(Protocol):
-    timeout: _time.Timeout
-
-    def on_reply(self, reply: Reply, waited: float) -> None: ...
-    def on_push(self, push: Push) -> None: ...
-    def on_failure(self, error: NodeError) -> None: ...
 
 
 class Connection:
@@ -39,9 +31,12 @@ class Connection:
         address: str,
         tls: ssl.SSLContext | None,
         listener: Listener,
+        timeout: _time.Timeout,
     ) -> None:
         """Raises OSError if the socket cannot be opened. Later failures go to the listener."""
-        self.endpoint, self.address, self.listener = endpoint, address, listener
+        self.endpoint, self.address = endpoint, address
+        self.listener, self.timeout = listener, timeout
+        self.waited = 0.0  # for the latest reply
         self.node_id = ""
         self.is_open = True
         self._loop, self._reader = loop, _resp.Reader()
@@ -75,10 +70,10 @@ class Connection:
         else:
             self._begin_step()
 
-    def close(self, *, keep_waits: bool = False) -> None:
-        """keep_waits tells the node that the client lives, so that its waits stay in the queue."""
+    def close(self, *, quits: bool = False) -> None:
+        """quits tells the node that the client lives, so that its waits stay in the queue."""
         if self.is_open:
-            if keep_waits:
+            if quits:
                 with suppress(OSError):
                     self._write(_resp.encode([("QUIT",)]))
             self.is_open = False
@@ -92,11 +87,11 @@ class Connection:
             self.listener.on_failure(error)
 
     def _begin_step(self) -> None:
-        self._step_began, self._step_limit = _time.now(), self.listener.timeout.get()
+        self._step_began, self._step_limit = _time.now(), self.timeout.get()
         self._timer.set(self._step_began + self._step_limit if self._unanswered else math.inf)
 
     def _on_timeout(self) -> None:
-        self.listener.timeout.observe(self._step_limit)
+        self.timeout.observe(self._step_limit)
         self.fail(NodeSilent(f"no answer within {self._step_limit:.1f} s"))
 
     def _on_ready(self, events: int) -> None:
@@ -170,14 +165,16 @@ class Connection:
 
     def _deliver(self, data: bytes) -> None:
         # Time beyond the limit was spent in this process, and says nothing about the node.
-        waited, before = min(_time.now() - self._step_began, self._step_limit), self._unanswered
+        self.waited = min(_time.now() - self._step_began, self._step_limit)
+        before = self._unanswered
         for message in self._reader.feed(data):
             if isinstance(message, Push):
                 self.listener.on_push(message)
             elif self._unanswered:
+                if self._unanswered == before:
+                    self.timeout.observe(self.waited)
                 self._unanswered -= 1
-                self.listener.on_reply(message, waited)
-                waited = 0
+                self.listener.on_reply(message)
             else:
                 raise NodeError(f"the node has ended the connection: {message!s:.200}")
             if not self.is_open:

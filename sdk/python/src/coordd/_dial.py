@@ -1,12 +1,12 @@
 """One round of attempts to connect, which tries each known address once."""
 
 from collections import deque
-from collections.abc import Callable
-from typing import Protocol
+from collections.abc import Callable, Sequence
 
 from ._connection import Connection
 from ._endpoint import Endpoint
 from ._errors import NodeError, NodeRefused, ReplyError
+from ._link import Client
 from ._nodes import Cluster, Nodes, OtherCluster
 from ._replies import LIMIT_CODES
 from ._resp import Command, Push, Reply
@@ -14,43 +14,47 @@ from ._resp import Command, Push, Reply
 _TEMPORARY = ("LOADING", "BUSY", *LIMIT_CODES, "ERR max number of clients")
 
 
-class Owner(Protocol):
-    renews: bool
+class NodeLink:
+    """A connection that has passed the checks of a Dial."""
 
-    def is_needed(self) -> bool: ...
-    def on_connected(self, connection: Connection) -> None: ...
-    def on_dial_failed(self, error: NodeError) -> None:
-        """The error is NodeRefused if most endpoints have refused the client."""
+    def __init__(self, nodes: Nodes, connection: Connection, client: Client) -> None:
+        self._nodes, self._connection = nodes, connection
+        connection.listener, connection.timeout = client, nodes.reply_timeout
+        nodes.connections.add(connection)
+
+    def send(self, commands: Sequence[Command]) -> None:
+        self._connection.send(commands)
+
+    def close(self, *, quits: bool) -> None:
+        self._nodes.connections.discard(self._connection)
+        self._connection.close(quits=quits)
+
+    def avoid_node(self, error: NodeError) -> None:
+        self._nodes.leave(self._connection, error)
 
 
 class Dial:
-    def __init__(self, nodes: Nodes, owner: Owner) -> None:
-        self._nodes, self._owner = nodes, owner
-        self.timeout = nodes.handshake_timeout
+    def __init__(self, nodes: Nodes, client: Client) -> None:
+        self._nodes, self._client = nodes, client
         self._errors: dict[Endpoint, dict[str, NodeError]] = {e: {} for e in nodes.endpoints}
         self._connection: Connection | None = None
         self._checks: deque[Callable[[Reply], None]] = deque()  # one for each unanswered command
+        self._is_cancelled = False
 
-    def try_next(self) -> None:
-        nodes = self._nodes
-        for endpoint in nodes.endpoints if self._owner.is_needed() else []:
-            for address in endpoint.addresses:
-                if address not in self._errors[endpoint]:
-                    self._connect(endpoint, address)
-                    return
-        self._give_up()
+    def start(self) -> None:
+        self._nodes.resolve(then=self._try_next)
 
     def cancel(self) -> None:
+        self._is_cancelled = True
         if self._connection:
             self._connection.close()
 
-    def on_reply(self, reply: Reply, waited: float) -> None:
+    def on_reply(self, reply: Reply) -> None:
         assert self._connection
-        self.timeout.observe(waited)
-        self._nodes.reply_timeout.observe(waited)
+        self._nodes.reply_timeout.observe(self._connection.waited)
         self._checks.popleft()(reply)  # a NodeError comes back to on_failure
         if not self._checks:
-            self._owner.on_connected(self._connection)
+            self._client.on_connected(NodeLink(self._nodes, self._connection, self._client))
 
     def on_push(self, push: Push) -> None:
         pass
@@ -60,19 +64,29 @@ class Dial:
         self._connection.close()
         self._record(self._connection.endpoint, self._connection.address, error)
 
+    def _try_next(self) -> None:
+        if self._is_cancelled:
+            return
+        for endpoint in self._nodes.endpoints if self._client.is_needed() else []:
+            for address in endpoint.addresses:
+                if address not in self._errors[endpoint]:
+                    self._connect(endpoint, address)
+                    return
+        self._give_up()
+
     def _connect(self, endpoint: Endpoint, address: str) -> None:
         settings = self._nodes.settings
         steps: list[tuple[Command, Callable[[Reply], None]]] = []
         if settings.login:
             steps.append((("AUTH", *settings.login), self._check_login))
         steps.append((("HELLO", 3), _check_greeting))
-        if not self._owner.renews:  # a node that refuses this still serves the waits
+        if not self._client.renews:  # a node that refuses this still serves the waits
             steps.append((("CLIENT", "CAPA", "WITHDRAW-WAITS"), lambda reply: None))
         steps.append((("INFO", "coordd"), self._check_cluster))
         self._checks = deque(check for _, check in steps)
-        tls = settings.tls_context()
+        tls, timeout = settings.tls_context(), self._nodes.handshake_timeout
         try:
-            self._connection = Connection(self._nodes.loop, endpoint, address, tls, self)
+            self._connection = Connection(self._nodes.loop, endpoint, address, tls, self, timeout)
         except OSError as error:
             self._record(endpoint, address, NodeError(str(error)))
         else:
@@ -81,7 +95,7 @@ class Dial:
     def _record(self, endpoint: Endpoint, address: str, error: NodeError) -> None:
         self._errors[endpoint][address] = error
         self._nodes.record_failure(endpoint, address)
-        self.try_next()
+        self._try_next()
 
     def _check_login(self, reply: Reply) -> None:
         _check_greeting(reply, self._nodes.settings.login_advice)
@@ -90,7 +104,7 @@ class Dial:
         assert self._connection
         code = info.code if isinstance(info, ReplyError) else ""
         # A quota must not keep renewals out, and another cluster cannot renew a session.
-        if code == "NOPERM" or (code == "QUOTA" and self._owner.renews):
+        if code == "NOPERM" or (code == "QUOTA" and self._client.renews):
             return
         _check_greeting(info)
         fields = dict(line.partition(":")[::2] for line in str(info).splitlines())
@@ -116,7 +130,7 @@ class Dial:
             for errors in self._errors.values()
         )
         kind = NodeRefused if 2 * refusing > len(self._errors) else NodeError
-        self._owner.on_dial_failed(kind("; ".join(problems)))
+        self._client.on_attempt_failed(kind("; ".join(problems)))
 
 
 def _check_greeting(reply: Reply, advice: str = "") -> None:

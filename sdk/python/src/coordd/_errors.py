@@ -35,6 +35,10 @@ class LockerClosed(CoorddError):
     """Locker.close has ended the call, or came before it. The block was not entered."""
 
 
+def closed_error() -> LockerClosed:
+    return LockerClosed("the Locker is closed")
+
+
 class ReplyError(Exception):
     """An error reply of a node."""
 

@@ -5,12 +5,10 @@ import queue
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
+from . import _process
 from ._errors import CoorddError
-
-if TYPE_CHECKING:
-    from ._engine import Engine
 
 log = logging.getLogger("coordd")
 
@@ -35,8 +33,8 @@ Hook = Callable[[Event], object]
 
 
 class Events:
-    def __init__(self, engine: Engine, hook: Hook) -> None:
-        self._engine, self._hook = engine, hook
+    def __init__(self, hook: Hook, warn: Callable[[str], None]) -> None:
+        self._hook, self._warn, self._process = hook, warn, _process.identity()
         self._queue: queue.SimpleQueue[Event | None] = queue.SimpleQueue()
         self._added = self._handled = 0  # each is changed by one thread
         self._has_dropped = False
@@ -47,7 +45,7 @@ class Events:
             self._queue.put(event)
         elif not self._has_dropped:
             self._has_dropped = True
-            self._engine.warn(f"on_event is {MAX_QUEUED} events behind, so further ones are lost")
+            self._warn(f"on_event is {MAX_QUEUED} events behind, so further ones are lost")
 
     def is_busy(self) -> bool:
         return self._handled < self._added
@@ -56,7 +54,7 @@ class Events:
         self._queue.put(None)
 
     def run(self) -> None:
-        while (event := self._queue.get()) and not self._engine.is_inherited():
+        while (event := self._queue.get()) and _process.identity() == self._process:
             try:
                 self._hook(event)
             except BaseException:

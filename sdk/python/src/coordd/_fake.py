@@ -1,21 +1,58 @@
-"""A cluster in memory, and an engine that uses it in place of connections."""
+"""A cluster in memory, which an engine uses in place of connections."""
 
 import itertools
 import json
 import math
+from collections.abc import Sequence
 from functools import partial
 from typing import cast
 
 from . import _time
 from ._engine import Engine
-from ._errors import ReplyError, Unavailable
-from ._events import Hook
-from ._hold import Hold
+from ._errors import NodeError, ReplyError
+from ._link import Client
 from ._loop import Timer
-from ._pipeline import Pipeline
-from ._query import Query
 from ._resp import Command, Push, Reply
-from ._settings import Settings
+from ._session import TAKEN_BY_FORCE, Session
+
+_OUTAGE = "the fake cluster is unavailable"
+_RECONNECT_SECONDS = 0.02
+
+
+class _Link:
+    """A link to the fake, and also the attempt that leads to it."""
+
+    def __init__(self, cluster: FakeCluster, client: Client) -> None:
+        self._cluster, self._client, self._is_open = cluster, client, True
+
+    def start(self) -> None:
+        self._cluster.engine.loop.post(self._connect)
+
+    def cancel(self) -> None:
+        self._is_open = False
+
+    def send(self, commands: Sequence[Command]) -> None:
+        self._cluster.engine.loop.post(partial(self._answer, commands))
+
+    def push(self, push: Push) -> None:
+        if self._is_open:
+            self._client.on_push(push)
+
+    def close(self, *, quits: bool) -> None:
+        self._is_open = False
+
+    def avoid_node(self, error: NodeError) -> None:
+        # A longer pause after a refused renewal would delay the closes, and so the user's test.
+        self._cluster.reconnect.set(_time.now() + _RECONNECT_SECONDS)
+
+    def _connect(self) -> None:
+        if self._is_open:
+            self._client.on_connected(self)
+
+    def _answer(self, commands: Sequence[Command]) -> None:
+        for command in commands:
+            if self._is_open:
+                self._client.on_reply(self._cluster.answer(command, self))
 
 
 class _Entry:
@@ -25,6 +62,7 @@ class _Entry:
         self.id, self.client, self.ttl = id, client, ttl
         self.names: list[str] = []  # in whose lines it stands
         self.mode, self.limit = "exclusive", 1.0
+        self.link: _Link | None = None  # which gets the push
         self.options: dict[str, Reply] = {}
         self.token = self.losses = self.kept_until = 0
         self.deadline = self.until = math.inf  # of the session, and of max_hold
@@ -40,13 +78,17 @@ class _Entry:
 
 
 class FakeCluster:
-    """Answers the commands of holds, sessions and queries. It runs on the engine's thread."""
+    """A Connector whose links answer the commands of all calls. It runs on the engine's thread."""
 
     def __init__(self, engine: Engine) -> None:
         self.engine, self.is_available = engine, True
         self._sessions: dict[str, _Entry] = {}
         self._lines: dict[str, list[_Entry]] = {}  # the holders of a name, and then its waiters
         self._ids = itertools.count(1)
+        self.reconnect = Timer(engine.loop, engine.reconnect_now)
+
+    def __call__(self, client: Client) -> _Link:
+        return _Link(self, client)
 
     def take(self, name: str) -> None:
         if name in self._lines:
@@ -65,9 +107,10 @@ class FakeCluster:
         if not any(entry.id and entry.is_holder() for entry in line):
             raise ValueError(f"the Locker does not hold the lock {name!r}")
         granted = {entry.id: entry for entry in line if entry.token}
-        for session in list(self.engine.sessions):
-            if session.credentials[0] in granted:
-                session.lose("it was taken away")
+        # A real Locker learns of it at its next renewal, but a test should not have to wait.
+        for call in list(self.engine.calls):
+            if isinstance(call, Session) and call.credentials and call.credentials[0] in granted:
+                call.lose(TAKEN_BY_FORCE)
         for entry in reversed(granted.values()):
             self._remove(entry)
 
@@ -75,7 +118,13 @@ class FakeCluster:
         self.is_available = is_available
         self._grant_waiters(list(self._lines))
 
-    def answer(self, command: Command) -> Reply:
+    def answer(self, command: Command, link: _Link) -> Reply:
+        # In an outage, closes are still answered, so that the end of a block does not delay a test.
+        if not self.is_available and command[0] != "SESSION.CLOSE":
+            # A call fails at once at a limit, but a wait keeps its place. A renewal is repeated.
+            return ReplyError(
+                f"{'LOADING' if command[0] == 'SESSION.RENEW' else 'LIMIT'} {_OUTAGE}"
+            )
         match cast(list[Reply], command):
             case ["SESSION.OPEN", _, ttl, _, client]:
                 id = str(next(self._ids))
@@ -95,14 +144,18 @@ class FakeCluster:
                 ]
                 state = "held" if listed else "reserved" if line else "free"
                 return {"state": state, "token": 0, "holders": listed}
+            case ["LOCK.AWAIT", _, id, *_] if id in self._sessions:
+                entry = self._sessions[id]
+                entry.link = link
+                return self._grant(entry) if entry.token else {"queued": 1, "waiter": id}
             case ["LOCK.ACQUIRE", name, "SHARED", *options]:
-                return self._acquire([name], "shared", math.inf, options)
+                return self._acquire(link, [name], "shared", math.inf, options)
             case ["LOCK.ACQUIRE", name, *options]:
-                return self._acquire([name], "exclusive", 1, options)
+                return self._acquire(link, [name], "exclusive", 1, options)
             case ["LOCK.MACQUIRE", count, *rest]:
-                return self._acquire(rest[:count], "exclusive", 1, rest[count:])
+                return self._acquire(link, rest[:count], "exclusive", 1, rest[count:])
             case ["SEMAPHORE.ACQUIRE", name, limit, *options]:
-                return self._acquire([name], "semaphore", limit, options)
+                return self._acquire(link, [name], "semaphore", limit, options)
         return ReplyError("NOSESSION the session has ended")
 
     def expire(self, entry: _Entry) -> None:
@@ -125,7 +178,9 @@ class FakeCluster:
         entry.schedule()
         return {"now_ms": now, "deadline_ms": entry.deadline, "losses_total": entry.losses}
 
-    def _acquire(self, names: list[str], mode: str, limit: float, words: list[Reply]) -> Reply:
+    def _acquire(
+        self, link: _Link, names: list[str], mode: str, limit: float, words: list[Reply]
+    ) -> Reply:
         # Without the secret, and the flag ASYNC at the end, the options are pairs.
         del words[words[::2].index("SESSION") * 2 + 2]
         options = dict(zip(words[::2], words[1::2], strict=False))
@@ -143,6 +198,7 @@ class FakeCluster:
         if entry.token or not (name := self._blocked_name(entry)):
             return self._grant(entry)
         if "WAIT" in options:
+            entry.link = link
             return {"queued": 1, "waiter": entry.id}
         holder = next((other.client for other in self._lines[name] if other.is_holder()), "")
         self._remove(entry)
@@ -172,9 +228,8 @@ class FakeCluster:
             for entry in [e for e in self._lines.get(name, []) if not e.token]:
                 if self._blocked_name(entry):
                     break
-                push = Push(["granted", name, entry.id, self._grant(entry)])
-                for pipeline in self.engine.acquires:
-                    pipeline.on_push(push)
+                assert entry.link
+                entry.link.push(Push(["granted", name, entry.id, self._grant(entry)]))
 
     def _end_hold(self, entry: _Entry) -> None:
         entry.is_kept = bool(entry.names) and entry.kept_until > _now_ms()
@@ -198,33 +253,3 @@ class FakeCluster:
 
 def _now_ms() -> int:
     return int(_time.now() * 1000)
-
-
-class _FakePipeline(Pipeline):
-    def is_connected(self) -> bool:
-        return True
-
-    def flush(self) -> None:
-        cluster = cast(FakeEngine, self._owner).cluster
-        self.problem = "" if cluster.is_available else "the fake cluster is unavailable"
-        for queue in self._queue, self._opens:
-            for request in list(queue):
-                command = request.command() if request in queue else None
-                # Closes are answered, so that the end of a block does not delay a test.
-                if self.problem and command and command[0] == "SESSION.RENEW":
-                    continue
-                queue.pop(request, None)
-                if self.problem and isinstance(request, Hold | Query):
-                    request.fail(Unavailable(self.problem))
-                elif command:
-                    sent = _time.now()
-                    request.handle(command, cluster.answer(command), sent)
-                self._timer.set(0)  # the answer may have led to further requests
-
-
-class FakeEngine(Engine):
-    pipeline_class = _FakePipeline
-
-    def __init__(self, settings: Settings, hook: Hook | None) -> None:
-        super().__init__(settings, hook)
-        self.cluster = FakeCluster(self)

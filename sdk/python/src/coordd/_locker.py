@@ -1,88 +1,29 @@
-"""What the Lockers for threads and for asyncio share."""
+"""What the Lockers for threads and for asyncio share: their settings, and their engine."""
 
 import inspect
-import math
 import os
-import sys
 import weakref
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from . import _process, _time
+from ._acquire import Acquire
+from ._call import RELEASE_SECONDS
 from ._claim import Claim
-from ._engine import Engine, is_engine_thread
-from ._errors import LockLost, Unavailable
+from ._dial import Dial
+from ._engine import Engine, can_sleep, is_engine_thread
+from ._errors import Unavailable
 from ._events import Hook
-from ._hold import RELEASE_SECONDS, Hold
+from ._link import Connector
+from ._nodes import Nodes
+from ._query import Query
 from ._settings import Settings
-from ._sleeper import Sleeper
+from ._sleeper import Sleeper, wait_for_engine
 
 CLOSE_POLL_SECONDS = 0.005
 
 
-class Held:
-    """A granted lock, which the "with" statement returns. Threads may share it."""
-
-    def __init__(self, block: Block) -> None:
-        self._block = block  # keeps the block from being collected, which would end the hold
-
-    @property
-    def token(self) -> int:
-        """The fencing token. Send it with each write, so that a former holder is refused.
-
-        Readers that hold a lock together share one token, and tokens do not order permits.
-        """
-        return self._block.hold.token
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        """The distinct names, sorted by their UTF-8 bytes. Call guards in this order."""
-        return self._block.hold.claim.names
-
-    def check(self, seconds: float = 0) -> None:
-        """Raises LockLost unless the lock is safe for this many more seconds.
-
-        It sends no request. Ask for at most a quarter of the TTL; while renewals succeed, at least
-        that much remains until max_hold ends. A check that fails only for its seconds does not end
-        the hold.
-        """
-        if not seconds >= 0:
-            raise ValueError("seconds must be 0 or more")
-        self._block.hold.check(seconds)
-
-    def done(self) -> None:
-        """Says that the result of the work is durable, as after the commit of a fenced transaction.
-
-        The end of the block then raises no loss, even if the loss came first, and coordd.asyncio
-        cancels nothing. check and wait_lost still report a loss. The lock is held until the block
-        ends, and max_hold still applies. It never raises, and may be repeated.
-        """
-        self._block.hold.is_done = True
-
-    def wait_lost(self, timeout: float | None = None) -> bool:
-        """Returns True once the lock is lost or its block has ended, or False at the timeout.
-
-        timeout is in seconds. It sends no request, and any number of threads may wait.
-        """
-        hold, sleeper, until = self._block.hold, Sleeper(), end_of_timeout(timeout)
-        try:
-            hold.watchers.add(sleeper.wake)
-            while not sleeper.sleep(hold.is_over, min(until - _time.now(), hold.safe_seconds())):
-                if _time.now() >= until:
-                    return False
-            return True
-        finally:
-            hold.watchers.discard(sleeper.wake)
-
-
-def end_of_timeout(timeout: float | None) -> float:
-    if timeout is not None and not timeout >= 0:
-        raise ValueError("timeout must be 0 or more seconds, or None")
-    return math.inf if timeout is None else _time.now() + timeout
-
-
 class BaseLocker:
-    _engine_class = Engine
-
     def __init__(
         self,
         endpoints: str | Sequence[str] | None = None,
@@ -124,13 +65,32 @@ class BaseLocker:
         """A copy in another process has the same settings, and its own connections."""
         return {**self.__dict__, "_engines": {}}
 
+    def _sleeper(self) -> Sleeper:
+        raise NotImplementedError
+
+    def _connector(self, engine: Engine) -> Connector:
+        return partial(Dial, Nodes(engine, self._settings))
+
+    def _new_acquire(self, claim: Claim, wake: Callable[[], None]) -> Acquire:
+        return Acquire(self._engine(), claim, wake)
+
+    async def _read(self, name: str) -> Query:
+        sleeper = self._sleeper()
+        query = Query(self._engine(), name, sleeper.wake)
+        try:
+            query.start()
+            await wait_for_engine(sleeper, query.is_answered, 0)
+        finally:
+            query.end()
+        return query
+
     def _engine(self) -> Engine:
         if is_engine_thread():
             raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         process = _process.identity()
         if process not in self._engines:
             try:
-                engine = self._engine_class(self._settings, self._hook)
+                engine = Engine(self._connector, self._hook)
             except OSError as error:
                 raise Unavailable(f"cannot open a socket: {error}") from error
             weakref.finalize(self, _stop, self._engines, process, engine).atexit = False
@@ -148,75 +108,10 @@ class BaseLocker:
         if not (engine := self._engines.get(_process.identity())):
             return lambda: True
         engine.close()
-        until = _time.now() + RELEASE_SECONDS if can_wait() else 0
+        until = _time.now() + RELEASE_SECONDS if can_sleep() else 0
         return lambda: engine.has_closed() or _time.now() >= until
-
-
-def can_wait() -> bool:
-    """Daemon threads have stopped during finalization, and an engine cannot wait for itself."""
-    return not sys.is_finalizing() and not is_engine_thread()
 
 
 def _stop(engines: dict[_process.Identity, Engine], key: _process.Identity, engine: Engine) -> None:
     engines.pop(key, None)  # a generator that is collected with the Locker may still take a lock
     engine.stop()
-
-
-class Block:
-    """The object of one "with" statement."""
-
-    hold: Hold
-
-    def __init__(self, locker: BaseLocker, claim: Claim) -> None:
-        self._locker = locker
-        self._unused = [claim]  # pop is atomic
-
-    def _prepare(self, wake: Callable[[], None]) -> Hold:
-        try:
-            claim = self._unused.pop()
-        except IndexError:
-            raise RuntimeError('call lock or permit again for each "with" statement') from None
-        self.hold = Hold(self._locker._engine(), claim, wake)
-        self._finalizer = _Finalizer(self.hold)
-        return self.hold
-
-    def _end(self) -> None:
-        self.hold.end()
-        # Python ignores what a signal handler raises during __del__, so a finalizer that ran after
-        # each block would sometimes lose a Ctrl-C. Only a class without the method runs no code.
-        self._finalizer.__class__ = _Inactive  # type: ignore[assignment]
-
-
-class _Inactive:
-    pass
-
-
-class _Finalizer:
-    """Ends the hold of a block that is collected without having ended it."""
-
-    def __init__(self, hold: Hold) -> None:
-        self._hold = hold
-
-    def __del__(self) -> None:
-        # An exception from a signal handler can skip even the first line of __exit__. But the block
-        # may also be in a generator, whose cleanup runs later in this collection or in a task. An
-        # object that is created now is destroyed only after that.
-        if hasattr(self, "_hold") and not self._hold.has_ended():
-            self._ender = _Ender(self._hold)
-
-
-class _Ender:
-    def __init__(self, hold: Hold) -> None:
-        self._hold = hold
-
-    def __del__(self) -> None:
-        if not sys.is_finalizing():
-            self._hold.end()
-
-
-def report(loss: LockLost | None, error: BaseException | None) -> None:
-    """Raises the loss, or adds it to the traceback of the work's own error."""
-    if loss and error is None:
-        raise loss
-    if loss and error is not None and not isinstance(error, LockLost):
-        loss.__context__, error.__context__ = error.__context__, loss

@@ -1,13 +1,15 @@
-"""One call of Locker.once: its lock, and the mark that says that its work has succeeded."""
+"""The steps of Locker.once, for threads and for asyncio."""
 
 import enum
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from typing import Protocol
 
-from . import _time
 from ._claim import Claim, check_name, check_seconds, lock_claim
-from ._errors import CoorddError, LockBusy, LockLost, Unavailable
-from ._hold import Hold
-from ._loop import Timer
+from ._errors import LockBusy
+from ._held import Held
+from ._marker import Marker
+from ._query import Query
+from ._sleeper import STALL_SECONDS, Sleeper
 
 _SEPARATOR = "#once:"
 
@@ -23,14 +25,28 @@ class Outcome(enum.Enum):
     """The job's lock is taken, and the tick is not done. Its holder may fail, so try again."""
 
 
+type Work = Callable[[], Awaitable[None]]
+type Body = Callable[[Held, Work], Awaitable[None]]
+
+
+class Caller(Protocol):
+    """What a Locker does for the steps."""
+
+    def _sleeper(self) -> Sleeper: ...
+    async def _read(self, name: str) -> Query: ...
+    async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
+        """Runs body in a "with" statement, and gives it a function that runs the user's work."""
+
+
 class Once:
-    """Checks the arguments. claim is that of the job's lock, and mark is the name of the mark."""
+    """One call of Locker.once. The constructor checks its arguments."""
 
     def __init__(
         self,
+        caller: Caller,
         name: str,
         tick: str | int,
-        work: object,
+        work: Callable[..., object],
         wait: float,
         keep: float,
         ttl: float,
@@ -45,58 +61,42 @@ class Once:
             raise ValueError(f"tick must not be empty, or contain {_SEPARATOR!r}")
         if not callable(work):
             raise TypeError("work must be a function")
-        self.claim = lock_claim(check_name(name), False, wait, ttl, 0, max_hold, meta)
-        self.mark = check_name(name + _SEPARATOR + tick, f"the mark NAME{_SEPARATOR}TICK")
-        self._mark_claim = lock_claim(
-            self.mark, False, 0, ttl, check_seconds("keep", keep), None, ""
-        )
-        self._mark_claim.is_mark = True
+        self._caller, self._work = caller, work
+        self._job = lock_claim(check_name(name), False, wait, ttl, 0, max_hold, meta)
+        mark = check_name(name + _SEPARATOR + tick, f"the mark NAME{_SEPARATOR}TICK")
+        self._mark = lock_claim(mark, False, 0, ttl, check_seconds("keep", keep), None, "")
+        self._mark.is_mark = True
+        self._is_entered = False
+        self._outcome: Outcome | None = None
 
-    def finish(self, job: Hold, wake: Callable[[], None]) -> Marker:
-        """Starts to mark the work that has returned, or raises the loss of its lock."""
-        if loss := job.loss_to_raise():
-            raise loss
-        job.is_done = True
-        marker = Marker(job, self._mark_claim, wake)
-        job.engine.loop.post(marker.start)
-        return marker
-
-
-class Marker:
-    """Sets a mark on the engine's thread, where no interrupt or cancellation reaches it."""
-
-    def __init__(self, job: Hold, claim: Claim, wake: Callable[[], None]) -> None:
-        self._engine, self._job, self._claim, self._wake = job.engine, job, claim, wake
-        self._until = _time.now() + claim.ttl
-        self._failures = 0
-        self._has_ended = False
-        self._attempt: Hold | None = None
-        self._timer = Timer(self._engine.loop, self.start)
-
-    def has_ended(self) -> bool:
-        return self._has_ended or self._engine.is_inherited()
-
-    def start(self) -> None:
-        self._engine.marking.add(self._job)
-        self._attempt = Hold(self._engine, self._claim, lambda: self._engine.loop.post(self._check))
-        self._attempt.start()
-
-    def _check(self) -> None:
-        if not (attempt := self._attempt):
-            return
+    async def run(self) -> Outcome:
+        if await self._is_marked():
+            return Outcome.ALREADY_DONE
         try:
-            if not attempt.can_enter():
-                return
-        except LockBusy, LockLost:
-            pass  # the mark outlasts the hold that has set it
-        except CoorddError as error:
-            if isinstance(error, Unavailable) and _time.now() < self._until:
-                self._attempt, self._failures = None, self._failures + 1
-                self._timer.set(_time.now() + _time.pause_after(self._failures))
-                return
-            self._engine.warn(f"finished work could not be marked, and may run again: {error}")
-        attempt.end()
-        self._timer.stop()
-        self._attempt, self._has_ended = None, True
-        self._job.on_marked()
-        self._wake()
+            await self._caller._hold(self._job, self._run_under_lock, self._work)
+        except LockBusy:
+            if self._is_entered:  # the work has raised it
+                raise
+        if self._outcome:
+            return self._outcome
+        return Outcome.ALREADY_DONE if await self._is_marked() else Outcome.RUNNING_ELSEWHERE
+
+    async def _run_under_lock(self, held: Held, work: Work) -> None:
+        self._is_entered = True
+        if await self._is_marked():
+            held.done()
+            self._outcome = Outcome.ALREADY_DONE
+            return
+        held.check()
+        await work()
+        if loss := held._block.loss_to_raise():
+            raise loss
+        held.done()
+        sleeper = self._caller._sleeper()
+        marker = Marker(held._block, self._mark, sleeper.wake)
+        marker.start()
+        self._outcome = Outcome.RAN
+        await sleeper.sleep(marker.has_ended, self._mark.ttl + STALL_SECONDS)
+
+    async def _is_marked(self) -> bool:
+        return not (await self._caller._read(self._mark.names[0])).is_free

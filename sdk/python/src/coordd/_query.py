@@ -2,17 +2,14 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from . import _time
-from ._errors import CoorddError, ReplyError, Unavailable
-from ._hold import ANSWER_SECONDS
+from ._call import ANSWER_SECONDS, Call
+from ._engine import Engine
+from ._errors import CoorddError, ReplyError, Unavailable, closed_error
 from ._loop import Timer
 from ._replies import HOLDER, INFO, NODE_CODES, as_error, has_form, refusal
 from ._resp import Command, Reply
-
-if TYPE_CHECKING:
-    from ._engine import Engine
 
 
 @dataclass(frozen=True)
@@ -26,7 +23,7 @@ class Holder:
     """The value that the holder has published, or an empty string."""
 
 
-class Query:
+class Query(Call):
     """The caller's methods never block. wake is called when the query has ended."""
 
     def __init__(self, engine: Engine, name: str, wake: Callable[[], None]) -> None:
@@ -72,7 +69,7 @@ class Query:
         if isinstance(reply, ReplyError) and reply.code in NODE_CODES:
             return False
         if not has_form(reply, INFO) or not all(has_form(h, HOLDER) for h in reply["holders"]):
-            self.fail(refusal(self._problem, as_error(reply), command))
+            self.fail(refusal(self._problem, as_error(reply), "LOCK.INFO"))
             return True
         # The list includes former holders whose at_least has not passed.
         first = next((one for one in reply["holders"] if not one.get("kept")), None)
@@ -97,15 +94,17 @@ class Query:
             self._error = error
             self._finish()
 
+    def on_locker_closed(self) -> None:
+        self.fail(closed_error())
+
     def abandon(self) -> None:
-        """Wakes the caller in the child of a fork."""
         self._wake()
 
     def _start(self) -> None:
-        self._engine.queries.add(self)
         if self._engine.is_closed:
-            self.fail(self._engine.closed_error())
+            self.fail(closed_error())
         else:
+            self._engine.add(self)
             self._timer.set(_time.now() + ANSWER_SECONDS)
             self._pipeline.submit(self)
 
@@ -116,6 +115,6 @@ class Query:
     def _finish(self) -> None:
         self._timer.stop()
         self._pipeline.withdraw(self)
-        self._engine.queries.discard(self)
+        self._engine.remove(self)
         self._has_ended = True
         self._wake()

@@ -4,7 +4,7 @@ import json
 from contextlib import suppress
 
 from ._errors import CoorddError, LockBusy, Misconfigured, ReplyError, Unavailable
-from ._resp import Command, Reply
+from ._resp import Push, Reply
 
 Form = dict[str, type]
 
@@ -31,11 +31,24 @@ def as_error(reply: Reply) -> ReplyError:
     return reply if isinstance(reply, ReplyError) else ReplyError("ERR unexpected reply")
 
 
-def refusal(problem: str, error: ReplyError, command: Command) -> CoorddError:
+def subject_of(push: Push) -> str:
+    """Returns what a push is about, such as a waiter ID, or an empty string for an unknown push."""
+    match push:
+        case ["granted" | "refused", _, str(waiter), _]:
+            return waiter
+    return ""
+
+
+def outcome_of(push: Push) -> Reply:
+    """Returns the grant or the error in a push that ends a wait."""
+    return push[3] if push[0] == "granted" else ReplyError(str(push[3]))
+
+
+def refusal(problem: str, error: ReplyError, command: str) -> CoorddError:
     """Returns the caller's error for a reply that a repetition would not change soon."""
     message = f"{problem}: {error}"
     if error.code == "NOPERM":
-        message += f" (the call needs the permission {str(command[0]).lower()})"
+        message += f" (the call needs the permission {command.lower()})"
     return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
 
 

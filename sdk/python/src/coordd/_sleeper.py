@@ -1,33 +1,61 @@
-"""Lets a thread of the caller sleep until the engine wakes it."""
+"""Lets a caller sleep until the engine wakes it.
+
+The steps that threads and tasks share are coroutines that take a Sleeper. A thread's Sleeper blocks
+instead of suspending, so a thread runs those steps with complete, and needs no event loop.
+"""
 
 import queue
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Coroutine
 from functools import partial
+from typing import Any, Protocol, cast
 
 from . import _time
+from ._call import ANSWER_SECONDS, RELEASE_SECONDS
 from ._claim import DAY
 from ._errors import Unavailable
-from ._hold import ANSWER_SECONDS, RELEASE_SECONDS
 
 # An engine that runs ends every call within this time after its wait. The caller allows it twice,
 # because the whole process may have been paused during the first.
 STALL_SECONDS = ANSWER_SECONDS + RELEASE_SECONDS + 1
+
+type Condition = Callable[[], bool]
+
+
+class Sleeper(Protocol):
+    @property
+    def wake(self) -> Callable[[], None]:
+        """Makes sleep test its condition. Any thread may call it."""
+
+    async def sleep(self, condition: Condition, seconds: float) -> bool:
+        """Returns True once the condition holds, or False after the time."""
+
+
+def stall_limits(wait: float) -> tuple[float, float]:
+    """Returns the sleeps after which a call that may queue for wait seconds must have ended."""
+    return wait + STALL_SECONDS, STALL_SECONDS
 
 
 def stall_error() -> Unavailable:
     return Unavailable("the thread of the package does not respond; does a finalizer block it?")
 
 
-class Sleeper:
+async def wait_for_engine(sleeper: Sleeper, condition: Condition, wait: float) -> None:
+    first, second = stall_limits(wait)
+    if not (await sleeper.sleep(condition, first) or await sleeper.sleep(condition, second)):
+        raise stall_error()
+
+
+class ThreadSleeper:
     def __init__(self) -> None:
         # Unlike an Event, this queue has no mutex that an interrupt could leave locked.
         self._wakeups: queue.SimpleQueue[None] = queue.SimpleQueue()
         self.wake: Callable[[], None] = partial(self._wakeups.put, None)
 
-    def sleep(self, condition: Callable[[], bool], seconds: float) -> bool:
-        """Returns True once the condition holds, or False after the time."""
+    async def sleep(self, condition: Condition, seconds: float) -> bool:
+        return self.block(condition, seconds)
+
+    def block(self, condition: Condition, seconds: float) -> bool:
         until = _time.now() + seconds
         # The main thread wakes for signals that did not interrupt it. If thousands of other threads
         # woke too, their competition for the GIL would starve the renewals.
@@ -35,12 +63,17 @@ class Sleeper:
         while not condition():
             if (left := until - _time.now()) <= 0:
                 return False
-            with suppress(queue.Empty):
+            try:  # noqa: SIM105 - suppress is slow, and this runs twice for each lock
                 self._wakeups.get(timeout=min(left, _time.TICK_SECONDS if is_main else DAY))
+            except queue.Empty:
+                pass
         return True
 
-    def wait_for_engine(self, condition: Callable[[], bool], wait: float) -> None:
-        if not (
-            self.sleep(condition, wait + STALL_SECONDS) or self.sleep(condition, STALL_SECONDS)
-        ):
-            raise stall_error()
+
+def complete[T](steps: Coroutine[Any, Any, T]) -> T:
+    """Runs steps that sleep only with a ThreadSleeper, and returns their result."""
+    try:
+        steps.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("the steps of a thread were suspended")

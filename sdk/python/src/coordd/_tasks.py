@@ -7,9 +7,8 @@ from collections import deque
 from collections.abc import Callable
 
 from . import _time
+from ._block import Block, State
 from ._events import log
-from ._hold import Hold, State
-from ._sleeper import STALL_SECONDS, stall_error
 
 _MIN_DELAY = 0.001  # an event loop may round a shorter one to zero
 
@@ -42,12 +41,6 @@ class TaskSleeper:
                     timer.cancel()
         return True
 
-    async def wait_for_engine(self, condition: Callable[[], bool], wait: float) -> None:
-        for seconds in wait + STALL_SECONDS, STALL_SECONDS:
-            if await self.sleep(condition, seconds):
-                return
-        raise stall_error()
-
     def _wake_after(self, seconds: float) -> asyncio.TimerHandle:
         return self._loop.call_later(max(seconds, _MIN_DELAY), self._on_change)
 
@@ -59,26 +52,26 @@ class TaskSleeper:
 class Watcher(TaskSleeper):
     """Also cancels the task of a block at a loss.
 
-    The engine refers to it. So it must not keep the task or the block alive, or Python would never
-    close an abandoned generator.
+    The engine refers to it. So it must not keep the task or the statement alive, or Python would
+    never close an abandoned generator.
     """
 
     def __init__(self, task: asyncio.Task[object]) -> None:
         super().__init__()
         self._task = weakref.ref(task)
-        self._hold: Hold | None = None  # while the block runs
+        self._block: Block | None = None  # while the block runs
         self._deadline: asyncio.TimerHandle | None = None  # in case the engine is stalled
         self._has_cancelled = False
         self._earlier_cancels = task.cancelling()
 
-    def watch(self, hold: Hold) -> None:
-        self._hold, self._deadline = hold, self._wake_after(hold.safe_seconds())
+    def watch(self, block: Block) -> None:
+        self._block, self._deadline = block, self._wake_after(block.safe_seconds())
         if task := self._task():
             task.add_done_callback(self._on_task_done)
 
     def stop_watching(self) -> bool:
         """Returns whether only a loss has cancelled the task. A repetition returns False."""
-        has_cancelled, self._has_cancelled, self._hold = self._has_cancelled, False, None
+        has_cancelled, self._has_cancelled, self._block = self._has_cancelled, False, None
         if self._deadline:
             self._deadline.cancel()
             self._deadline = None
@@ -89,22 +82,22 @@ class Watcher(TaskSleeper):
 
     def _on_change(self) -> None:
         super()._on_change()
-        hold = self._hold
-        if not hold or hold.is_left or hold.is_done or self._has_cancelled:
+        block = self._block
+        if not block or block.is_left or block.is_done or self._has_cancelled:
             return
-        if hold.loss():
+        if block.loss():
             task = self._task()
             self._has_cancelled = task is not None and task.cancel()
         elif self._deadline:
             self._deadline.cancel()
-            self._deadline = self._wake_after(hold.safe_seconds())
+            self._deadline = self._wake_after(block.safe_seconds())
 
     def _on_task_done(self, _: object) -> None:
-        if self._hold and self._hold.state is State.ENTERED:
+        if self._block and self._block.state is State.RUNNING:
             log.warning(
                 "the task that took the lock with token %d has ended before its block, so a loss "
                 "cancels nothing; call held.check() in the block",
-                self._hold.token,
+                self._block.token,
             )
 
 

@@ -6,13 +6,15 @@ from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, suppress
 from types import TracebackType
 
-from ._claim import check_name, lock_claim, permit_claim
-from ._errors import LockBusy
-from ._hold import RELEASE_SECONDS
-from ._locker import CLOSE_POLL_SECONDS, BaseLocker, Block, Held, can_wait, report
-from ._once import Once, Outcome
-from ._query import Holder, Query
-from ._sleeper import STALL_SECONDS, Sleeper
+from ._call import RELEASE_SECONDS
+from ._claim import Claim, check_name, lock_claim, permit_claim
+from ._engine import can_sleep
+from ._held import Held
+from ._locker import CLOSE_POLL_SECONDS, BaseLocker
+from ._once import Body, Once, Outcome
+from ._query import Holder
+from ._sleeper import ThreadSleeper, complete, stall_error, stall_limits
+from ._statement import Statement, report
 
 
 class Locker(BaseLocker):
@@ -50,7 +52,7 @@ class Locker(BaseLocker):
         called. If the block has raised an error itself, that error is raised, with the loss as its
         context.
         """
-        return _ThreadBlock(self, lock_claim(name, shared, wait, ttl, at_least, max_hold, meta))
+        return _With(self, lock_claim(name, shared, wait, ttl, at_least, max_hold, meta))
 
     def permit(
         self,
@@ -67,7 +69,7 @@ class Locker(BaseLocker):
 
         All callers must give the same limit, from 1 to 65,535, or they get Misconfigured.
         """
-        return _ThreadBlock(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
+        return _With(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
 
     def once(
         self,
@@ -92,26 +94,11 @@ class Locker(BaseLocker):
         The other arguments and the errors are those of lock, except that a taken lock gives
         Outcome.RUNNING_ELSEWHERE. The user also needs the permission lock.info.
         """
-        once = Once(name, tick, work, wait, keep, ttl, max_hold, meta)
-        if not self._query(once.mark).is_free:
-            return Outcome.ALREADY_DONE
-        block, held = _ThreadBlock(self, once.claim), None
+        once = Once(self, name, tick, work, wait, keep, ttl, max_hold, meta)
         try:
-            with block as held:
-                if not self._query(once.mark).is_free:
-                    held.done()
-                    return Outcome.ALREADY_DONE
-                held.check()
-                if inspect.isawaitable(work(held)):
-                    raise TypeError("work is async, so it needs coordd.asyncio.Locker")
-                sleeper = Sleeper()
-                marker = once.finish(block.hold, sleeper.wake)
-                sleeper.sleep(marker.has_ended, once.claim.ttl + STALL_SECONDS)
-                return Outcome.RAN
-        except LockBusy:
-            if held:  # the work has raised it
-                raise
-        return Outcome.RUNNING_ELSEWHERE if self._query(once.mark).is_free else Outcome.ALREADY_DONE
+            return complete(once.run())
+        except _WorkStopped as stopped:
+            raise stopped.args[0]  # noqa: B904 - the loss may be in the context
 
     def holder(self, name: str) -> Holder | None:
         """Returns the holder of a lock, or the first of several, or None if it has no holder.
@@ -119,7 +106,7 @@ class Locker(BaseLocker):
         The holder may have changed when the call returns. The cluster has 5 s to answer. It can
         raise Unavailable, Misconfigured or LockerClosed, and needs the permission lock.info.
         """
-        return self._query(check_name(name)).holder
+        return complete(self._read(check_name(name))).holder
 
     def close(self) -> None:
         """Ends all waits with LockerClosed, and makes later calls fail with it.
@@ -133,26 +120,40 @@ class Locker(BaseLocker):
             while not has_closed():
                 time.sleep(CLOSE_POLL_SECONDS)
 
-    def _query(self, name: str) -> Query:
-        sleeper = Sleeper()
-        query = Query(self._engine(), name, sleeper.wake)
-        try:
-            query.start()
-            sleeper.wait_for_engine(query.is_answered, 0)
-        finally:
-            query.end()
-        return query
+    def _sleeper(self) -> ThreadSleeper:
+        return ThreadSleeper()
+
+    async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
+        async def run_work() -> None:
+            try:
+                result = work(held)
+            except StopIteration as error:
+                raise _WorkStopped(error) from None
+            if inspect.isawaitable(result):
+                raise TypeError("work is async, so it needs coordd.asyncio.Locker")
+
+        with _With(self, claim) as held:
+            await body(held, run_work)
 
 
-class _ThreadBlock(Block):
+class _WorkStopped(Exception):
+    """Carries the work's StopIteration, which a coroutine would turn into a RuntimeError."""
+
+
+class _With(Statement):
     def __enter__(self) -> Held:
-        sleeper = Sleeper()
-        hold = self._prepare(sleeper.wake)
+        sleeper = ThreadSleeper()
+        acquire = self._prepare(sleeper.wake)
         self._sleeper = sleeper
         try:
-            hold.start()
-            sleeper.wait_for_engine(hold.can_enter, hold.claim.wait)
-            return Held(self)
+            acquire.start()
+            first, second = stall_limits(acquire.claim.wait)
+            if not (
+                sleeper.block(acquire.can_enter, first) or sleeper.block(acquire.can_enter, second)
+            ):
+                raise stall_error()
+            assert acquire.block
+            return Held(acquire.block, self)
         except BaseException:
             self._leave()
             raise
@@ -161,7 +162,7 @@ class _ThreadBlock(Block):
         self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
     ) -> None:
         try:
-            loss = self.hold.loss_to_raise()
+            loss = self._loss_to_raise()
         finally:
             self._leave()
         report(loss, error)
@@ -172,5 +173,5 @@ class _ThreadBlock(Block):
         except BaseException:  # from a signal handler
             self._end()
             raise
-        if can_wait():
-            self._sleeper.sleep(self.hold.has_ended, RELEASE_SECONDS)
+        if can_sleep():
+            self._sleeper.block(self._acquire.has_ended, RELEASE_SECONDS)

@@ -16,20 +16,20 @@ from contextlib import AbstractAsyncContextManager
 from types import TracebackType
 from typing import Any
 
-from . import _locker, _time
-from ._claim import check_name, lock_claim, permit_claim
-from ._errors import LockBusy
-from ._hold import RELEASE_SECONDS
-from ._locker import CLOSE_POLL_SECONDS, BaseLocker, Block, end_of_timeout, report
-from ._once import Once, Outcome
-from ._query import Holder, Query
-from ._sleeper import STALL_SECONDS
+from . import _held
+from ._call import RELEASE_SECONDS
+from ._claim import Claim, check_name, lock_claim, permit_claim
+from ._locker import CLOSE_POLL_SECONDS, BaseLocker
+from ._once import Body, Once, Outcome
+from ._query import Holder
+from ._sleeper import wait_for_engine
+from ._statement import Statement, report
 from ._tasks import TaskSleeper, Watcher
 
 __all__ = ["Held", "Locker"]
 
 
-class Held(_locker.Held):
+class Held(_held.Held):
     """A coordd.Held whose wait_lost is awaited."""
 
     async def wait_lost(self, timeout: float | None = None) -> bool:  # type: ignore[override]
@@ -37,17 +37,7 @@ class Held(_locker.Held):
 
         The task that has entered the block is cancelled at a loss instead, unless done was called.
         """
-        hold, sleeper, until = self._block.hold, TaskSleeper(), end_of_timeout(timeout)
-        try:
-            hold.watchers.add(sleeper.wake)
-            while not await sleeper.sleep(
-                hold.is_over, min(until - _time.now(), hold.safe_seconds())
-            ):
-                if _time.now() >= until:
-                    return False
-            return True
-        finally:
-            hold.watchers.discard(sleeper.wake)
+        return await self._wait_lost(TaskSleeper(), timeout)
 
 
 class Locker(BaseLocker):
@@ -78,7 +68,7 @@ class Locker(BaseLocker):
         After Held.done, a loss cancels nothing. If the cancellation came first, it ends the block
         without an error.
         """
-        return _TaskBlock(self, lock_claim(name, shared, wait, ttl, at_least, max_hold, meta))
+        return _AsyncWith(self, lock_claim(name, shared, wait, ttl, at_least, max_hold, meta))
 
     def permit(
         self,
@@ -95,7 +85,7 @@ class Locker(BaseLocker):
 
         All callers must give the same limit, from 1 to 65,535, or they get Misconfigured.
         """
-        return _TaskBlock(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
+        return _AsyncWith(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
 
     async def once(
         self,
@@ -113,35 +103,11 @@ class Locker(BaseLocker):
 
         Work that has returned is marked even if the task is cancelled afterwards.
         """
-        once = Once(name, tick, work, wait, keep, ttl, max_hold, meta)
-        if not (await self._query(once.mark)).is_free:
-            return Outcome.ALREADY_DONE
-        block, held = _TaskBlock(self, once.claim), None
-        try:
-            async with block as held:
-                if not (await self._query(once.mark)).is_free:
-                    held.done()
-                    return Outcome.ALREADY_DONE
-                held.check()
-                try:
-                    if inspect.isawaitable(result := work(held)):
-                        await result
-                except asyncio.CancelledError:
-                    if not (block.hold.is_done and block.watcher.stop_watching()):
-                        raise
-                sleeper = TaskSleeper()
-                marker = once.finish(block.hold, sleeper.wake)
-                await sleeper.sleep(marker.has_ended, once.claim.ttl + STALL_SECONDS)
-                return Outcome.RAN
-        except LockBusy:
-            if held:  # the work has raised it
-                raise
-        mark = await self._query(once.mark)
-        return Outcome.RUNNING_ELSEWHERE if mark.is_free else Outcome.ALREADY_DONE
+        return await Once(self, name, tick, work, wait, keep, ttl, max_hold, meta).run()
 
     async def holder(self, name: str) -> Holder | None:
         """Returns the holder of a lock, as coordd.Locker.holder describes."""
-        return (await self._query(check_name(name))).holder
+        return (await self._read(check_name(name))).holder
 
     async def close(self) -> None:
         """Ends all waits and refuses later calls, as coordd.Locker.close describes."""
@@ -149,34 +115,42 @@ class Locker(BaseLocker):
         while not has_closed():
             await asyncio.sleep(CLOSE_POLL_SECONDS)
 
-    async def _query(self, name: str) -> Query:
-        sleeper = TaskSleeper()
-        query = Query(self._engine(), name, sleeper.wake)
-        try:
-            query.start()
-            await sleeper.wait_for_engine(query.is_answered, 0)
-        finally:
-            query.end()
-        return query
+    def _sleeper(self) -> TaskSleeper:
+        return TaskSleeper()
+
+    async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
+        async def run_work() -> None:
+            try:
+                if inspect.isawaitable(result := work(held)):
+                    await result
+            except asyncio.CancelledError:
+                # Work that is done is marked, although a loss has cancelled it.
+                if not (held._block.is_done and statement.watcher.stop_watching()):
+                    raise
+
+        statement = _AsyncWith(self, claim)
+        async with statement as held:
+            await body(held, run_work)
 
 
-class _TaskBlock(Block):
+class _AsyncWith(Statement):
     async def __aenter__(self) -> Held:
         task = asyncio.current_task()
         if task is None:
             raise RuntimeError("a lock must be taken inside a task")
         watcher = Watcher(task)
-        hold = self._prepare(watcher.wake)
+        acquire = self._prepare(watcher.wake)
         self.watcher = watcher
         try:
-            hold.start()
-            await watcher.wait_for_engine(hold.can_enter, hold.claim.wait)
-            watcher.watch(hold)
-            return Held(self)
+            acquire.start()
+            await wait_for_engine(watcher, acquire.can_enter, acquire.claim.wait)
+            assert acquire.block
+            watcher.watch(acquire.block)
+            return Held(acquire.block, self)
         except BaseException as error:
             self._end()
             if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
-                await watcher.sleep(hold.has_ended, RELEASE_SECONDS)
+                await watcher.sleep(acquire.has_ended, RELEASE_SECONDS)
             raise
 
     # Type checkers must not assume that every exception may end here.
@@ -184,11 +158,11 @@ class _TaskBlock(Block):
         self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
     ) -> Any:  # noqa: ANN401
         try:
-            loss = self.hold.loss_to_raise()
+            loss = self._loss_to_raise()
         finally:
             self._end()
         is_ours = self.watcher.stop_watching() and isinstance(error, asyncio.CancelledError)
         if not isinstance(error, GeneratorExit):
-            await self.watcher.sleep(self.hold.has_ended, RELEASE_SECONDS)
+            await self.watcher.sleep(self._acquire.has_ended, RELEASE_SECONDS)
         report(loss, None if is_ours else error)
         return is_ours

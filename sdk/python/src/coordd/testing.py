@@ -15,17 +15,16 @@ from typing import cast
 
 from . import _threads, asyncio
 from ._claim import check_name
+from ._engine import Engine
 from ._events import Hook
-from ._fake import FakeCluster, FakeEngine
+from ._fake import FakeCluster
 from ._locker import BaseLocker
-from ._sleeper import Sleeper
+from ._sleeper import ThreadSleeper
 
 __all__ = ["AsyncFakeLocker", "FakeLocker"]
 
 
 class _Controls(BaseLocker):
-    _engine_class = FakeEngine
-
     def __init__(self, *, on_event: Hook | None = None) -> None:
         """on_event is the hook of a real Locker."""
         super().__init__("unused.invalid:1", on_event=on_event)
@@ -49,22 +48,25 @@ class _Controls(BaseLocker):
         """
         self._control(lambda cluster: cluster.set_available(available))
 
+    def _connector(self, engine: Engine) -> FakeCluster:
+        return FakeCluster(engine)
+
     def _control(self, change: Callable[[FakeCluster], None], *names: str) -> None:
         for name in names:
             check_name(name)
-        engine, sleeper = cast(FakeEngine, self._engine()), Sleeper()
+        engine, sleeper = self._engine(), ThreadSleeper()
         outcomes: list[Exception | None] = []
 
         def run() -> None:
             try:
-                change(engine.cluster)
+                change(cast(FakeCluster, engine.connector))
                 outcomes.append(None)
             except Exception as error:
                 outcomes.append(error)
             sleeper.wake()
 
         engine.loop.post(run)
-        sleeper.sleep(lambda: bool(outcomes), math.inf)
+        sleeper.block(lambda: bool(outcomes), math.inf)
         if error := outcomes.pop():
             raise error
 

@@ -84,7 +84,7 @@ var mistakes = []mistake{
 		"java", "TestMaxHoldCountsFromTheRequest", "a check beyond the deadline gave ok",
 	},
 	{
-		"python raises a loss after done", "python/src/coordd/_hold.py",
+		"python raises a loss after done", "python/src/coordd/_block.py",
 		"None if self.is_done else loss", "loss",
 		"python", "TestBehaviour/done", "leaving the block gave lost",
 	},

@@ -1,0 +1,121 @@
+"""A granted lock, from the start of the work to its release."""
+
+import enum
+from collections.abc import Callable
+
+from . import _time
+from ._call import Call
+from ._claim import Claim
+from ._engine import Engine
+from ._errors import LockLost
+from ._events import Event
+from ._session import Owner, Session
+
+
+class State(enum.Enum):
+    RUNNING = enum.auto()  # even if the lock is lost
+    CLOSING = enum.auto()
+    ENDED = enum.auto()
+
+
+class Block(Call, Owner):
+    """The caller's methods never block. wake is called at a loss and at ENDED."""
+
+    def __init__(
+        self, engine: Engine, claim: Claim, session: Session, token: int, wake: Callable[[], None]
+    ) -> None:
+        """Takes over the session."""
+        self.engine, self.claim, self.token = engine, claim, token
+        self._session, self._wake = session, wake
+        self.state = State.RUNNING
+        self.is_left = False  # the caller has called end
+        self.is_done = False  # the result of the work is durable
+        self.watchers: set[Callable[[], None]] = set()  # are woken when is_over becomes true
+        self._began = _time.now()
+        self._is_reported = False
+        self._is_pinned = False
+        engine.add(self)
+        session.begin_work(self)
+
+    # The caller's methods.
+
+    def loss(self) -> LockLost | None:
+        is_inherited = self.engine.is_inherited()
+        reason = "it belongs to the parent process" if is_inherited else self._session.find_loss()
+        if not reason:
+            return None
+        return LockLost(f"the lock {self.claim} with token {self.token} is lost: {reason}")
+
+    def loss_to_raise(self) -> LockLost | None:
+        loss = self.loss()  # also records a deadline that has passed, for the log and the hook
+        return None if self.is_done else loss
+
+    def is_over(self) -> bool:
+        """Reports whether the lock is lost, or the caller has left the block."""
+        return self.is_left or self.loss() is not None
+
+    def safe_seconds(self) -> float:
+        return self._session.deadline - _time.now()
+
+    def check(self, seconds: float) -> None:
+        if self.is_left:
+            raise LockLost(f"the block of the lock {self.claim} has ended")
+        if loss := self.loss():
+            raise loss
+        if seconds and not seconds < self.safe_seconds():
+            raise LockLost(f"the lock {self.claim} is not safe for {seconds} more seconds")
+
+    def end(self) -> None:
+        """Releases the lock. It may be repeated, also in a finalizer."""
+        self.is_left = True
+        if not self.has_ended():
+            self.engine.loop.post(self._close)
+
+    def has_ended(self) -> bool:
+        return self.state is State.ENDED or self.engine.is_inherited()
+
+    # The other methods run on the engine's thread.
+
+    def pin(self) -> None:
+        """Keeps the lock until unpin, even if the caller leaves the block."""
+        self._is_pinned = True
+
+    def unpin(self) -> None:
+        self._is_pinned = False
+        if self.state is State.CLOSING:
+            self._release()
+
+    def abandon(self) -> None:
+        for wake in self._wake, *self.watchers.copy():
+            wake()
+
+    def on_lost(self) -> None:
+        self._report_end()
+        self._wake()
+
+    def on_closed(self, session: Session) -> None:
+        self.state = State.ENDED
+        self.engine.remove(self)
+        self._wake()
+
+    def _close(self) -> None:
+        if self.state is State.RUNNING:
+            self.state = State.CLOSING
+            self._report_end()
+            if not self._is_pinned:
+                self._release()
+
+    def _release(self) -> None:
+        self._session.close()
+
+    def _report_end(self) -> None:
+        if self._is_reported:
+            return
+        self._is_reported = True
+        if loss := self.loss() if self._session.loss else None:
+            self.engine.warn(str(loss))
+        if self.engine.events and not self.claim.is_mark:
+            names, seconds = self.claim.names, _time.now() - self._began
+            self.engine.events.add(Event("lost" if loss else "released", names, seconds, loss))
+        for wake in self.watchers.copy():
+            wake()
