@@ -76,6 +76,26 @@ def test_max_hold_after_a_wait_needs_a_renewal(node: FakeNode, suspend: Suspend)
             held.check(819)
 
 
+@pytest.mark.parametrize(("seconds", "renewals"), [(240, 0), (260, 1)])
+def test_renewal_is_due_after_a_quarter_of_max_hold(
+    node: FakeNode, suspend: Suspend, seconds: float, renewals: int
+) -> None:
+    node.script["LOCK.ACQUIRE"] = [encode_map(token=TOKEN, until_ms=1_000_000), GRANTED]
+    locker = Locker(node.address)
+    with locker.lock("a", wait=0, ttl=80_000, max_hold=1000):
+        suspend(seconds)
+        with locker.lock("b", wait=0):  # its close follows the renewal
+            pass
+        assert len(node.received("SESSION.RENEW")) == renewals
+
+
+def test_forced_loss_is_named(node: FakeNode) -> None:
+    node.script["SESSION.RENEW"] = [encode_map(now_ms=0, deadline_ms=3000, losses_total=1)]
+    locker = Locker(node.address)
+    with pytest.raises(LockLost, match="by force"), locker.lock("a", wait=30, ttl=3) as held:
+        held.wait_lost()
+
+
 def test_slow_renewal_takes_back_no_time_of_max_hold(node: FakeNode, suspend: Suspend) -> None:
     node.script["LOCK.ACQUIRE"] = [encode_map(token=TOKEN, until_ms=2_000_000)]
     slow = encode_map(now_ms=1_500_000, deadline_ms=4_500_000, losses_total=0)

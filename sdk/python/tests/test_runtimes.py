@@ -13,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 
 import pytest
-from conftest import FakeNode, eventually, write_certificate
+from conftest import FakeNode, Suspend, eventually, write_certificate
 
 import coordd.asyncio
 from coordd import LockBusy, Locker, LockLost, Unavailable, _sleeper
@@ -177,6 +177,24 @@ def test_stalled_engine_hides_no_loss_and_prolongs_no_call(
             pytest.fail("the block was entered")
     finally:
         resumed.set()
+
+
+@pytest.mark.parametrize(
+    ("seconds", "is_stalled"), [((62.1, 1), False), ((62.1, 8), True), ((900, 1), False)]
+)
+def test_stalled_call_ends_ten_seconds_after_its_wait_unless_the_process_was_paused(
+    suspend: Suspend, seconds: tuple[float, float], is_stalled: bool
+) -> None:
+    jumps = list(seconds)
+
+    def has_ended() -> bool:
+        if not jumps:
+            return True
+        suspend(jumps.pop(0))
+        return False
+
+    with pytest.raises(Unavailable) if is_stalled else nullcontext():
+        _sleeper.complete(_sleeper.wait_for_engine(_sleeper.ThreadSleeper(), has_ended, 60))
 
 
 @pytest.mark.parametrize("patch", ["pass", PATCHES["gevent"], PATCHES["eventlet"]])

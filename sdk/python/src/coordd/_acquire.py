@@ -253,10 +253,7 @@ class Acquire(Call, Owner):
 
     def _on_granted(self, session: Session, grant: Reply) -> None:
         if self.claim.max_hold < math.inf:
-            session.limit(grant["until_ms"])
-            # The allowance for drift since the last renewal would shorten the hold.
-            if self._state is State.WAITING and session.is_limited:
-                session.renew_now()
+            session.limit(grant["until_ms"], self.claim.max_hold)
         self._change(State.GRANTED)
         self._token, self._late_renewals = grant["token"], 0
         self._try_to_enter()

@@ -11,13 +11,11 @@ from functools import partial
 from typing import Any, Protocol, cast
 
 from . import _time
-from ._call import ANSWER_SECONDS, RELEASE_SECONDS
 from ._claim import DAY
 from ._errors import Unavailable
 
-# An engine that runs ends every call within this time after its wait. The caller allows it twice,
-# because the whole process may have been paused during the first.
-STALL_SECONDS = ANSWER_SECONDS + RELEASE_SECONDS + 1
+# An engine that runs ends every call well within this time after its wait.
+STALL_SECONDS = 10.0
 
 type Condition = Callable[[], bool]
 
@@ -32,8 +30,12 @@ class Sleeper(Protocol):
 
 
 def stall_limits(wait: float) -> tuple[float, float]:
-    """Returns the sleeps after which a call that may queue for wait seconds must have ended."""
-    return wait + STALL_SECONDS, STALL_SECONDS
+    """Returns the sleeps after which a call that may queue for wait seconds must have ended.
+
+    The whole process may be paused during the first. The second then still leaves the engine the
+    time for a last answer and a close.
+    """
+    return wait + 0.2 * STALL_SECONDS, 0.8 * STALL_SECONDS
 
 
 def stall_error() -> Unavailable:
