@@ -13,12 +13,13 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
 from coordd import _time
+from coordd._locker import BaseLocker
 
 TOKEN = 2**63 - 1
 Suspend = Callable[[float], None]
@@ -49,6 +50,17 @@ def eventually(condition: Callable[[], object]) -> None:
     while not condition():
         assert time.monotonic() < until, "the condition did not become true"
         time.sleep(0.002)
+
+
+@contextmanager
+def stalled(locker: BaseLocker) -> Iterator[None]:
+    """Keeps the engine from running what is posted meanwhile."""
+    resumed = threading.Event()
+    locker._engine().loop.post(resumed.wait)
+    try:
+        yield
+    finally:
+        resumed.set()
 
 
 class FakeNode(socketserver.ThreadingTCPServer):

@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable
 
 from . import _time
+from ._backlog import ACQUIRES
 from ._block import Block
 from ._call import ANSWER_SECONDS, RELEASE_SECONDS, Call
 from ._claim import DAY, Claim
@@ -12,6 +13,7 @@ from ._engine import Engine
 from ._errors import CoorddError, Misconfigured, ReplyError, Unavailable, closed_error
 from ._events import Event, Kind
 from ._loop import Timer
+from ._pipeline import TOO_MANY_CALLS
 from ._replies import (
     GRANT,
     LIMIT_CODES,
@@ -73,6 +75,8 @@ class Acquire(Call, Owner):
         self._began = _time.now()
         self._wait_until = self._began + claim.wait
         self._is_wait_over = False
+        self._give_up_at = self._wait_until + ANSWER_SECONDS
+        self._has_queued = False  # with the present session
         self._timer = Timer(engine.loop, self._on_timer)
         self._retry = Timer(engine.loop, self._on_retry)
 
@@ -129,9 +133,12 @@ class Acquire(Call, Owner):
     def on_opened(self) -> None:
         self._change(State.ACQUIRING)
 
-    def on_open_refused(self, error: ReplyError) -> None:
+    def on_open_refused(self, error: ReplyError | None) -> None:
         self._session = None
-        self.fail(refusal(f"cannot acquire {self.claim}", error, "SESSION.OPEN"))
+        if error:
+            self.fail(refusal(f"cannot acquire {self.claim}", error, "SESSION.OPEN"))
+        else:
+            self.drop()
 
     def on_renewed(self) -> None:
         self._try_to_enter()
@@ -148,7 +155,7 @@ class Acquire(Call, Owner):
 
     def on_lost(self) -> None:
         if session := self._session:
-            self._session = None
+            self._session, self._has_queued = None, False
             session.close()
             self._restarts += 1
             self._change(State.OPENING)
@@ -159,6 +166,10 @@ class Acquire(Call, Owner):
             self._finish()
 
     # As a request and a subscriber.
+
+    @property
+    def deadline(self) -> float:
+        return math.inf if self._has_queued else self._give_up_at
 
     def command(self) -> Command | None:
         claim, command = self.claim, None
@@ -190,6 +201,9 @@ class Acquire(Call, Owner):
         if command is self._command:
             self._submit()
 
+    def drop(self) -> None:
+        self._give_up(TOO_MANY_CALLS)
+
     def on_push(self, push: Push) -> None:
         self._on_outcome(outcome_of(push))
 
@@ -211,12 +225,13 @@ class Acquire(Call, Owner):
         self._open()
 
     def _open(self) -> None:
-        self._session = Session(self._engine, self, self.claim.ttl)
+        self._session = Session(self._engine, self, self.claim.ttl, self._give_up_at)
 
     def _submit(self) -> None:
-        self._pipeline.submit(self)
+        self._pipeline.submit(self, ACQUIRES)
 
     def _on_queued(self, waiter: str, *, is_subscribed: bool) -> None:
+        self._has_queued = True
         if self._is_wait_over:  # it has ended while the request was on its way
             self._change(State.ACQUIRING)
             return
@@ -282,14 +297,22 @@ class Acquire(Call, Owner):
             self._finish()
         elif not self._is_wait_over:
             self._end_wait()
+        elif self._is_overloaded():
+            self.drop()
         else:
             problem = self._pipeline.problem or self._engine.renewals.problem
             self._give_up(problem or "no node has answered in time")
 
+    def _is_overloaded(self) -> bool:
+        request = self._session if self._state is State.OPENING else self
+        return request is not None and self._pipeline.is_overloaded_for(request)
+
     def _end_wait(self) -> None:
         # This time starts when the end of the wait is noticed, so a paused process still asks.
-        self._is_wait_over = True
-        self._timer.set(_time.now() + ANSWER_SECONDS)
+        self._is_wait_over, self._give_up_at = True, _time.now() + ANSWER_SECONDS
+        self._timer.set(self._give_up_at)
+        if self._session:
+            self._session.open_by(self._give_up_at)
         if self._state is State.WAITING:
             self._change(State.ACQUIRING)
 

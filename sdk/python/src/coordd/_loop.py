@@ -42,6 +42,10 @@ class Loop:
             with suppress(OSError):  # a full socket wakes the thread too
                 self._waker.send(b"\0")
 
+    def wake(self) -> None:
+        """Causes another round without a sleep."""
+        self.post(_do_nothing)
+
     def run_apart[T](self, call: Callable[[], T], then: Callable[[T | Exception], None]) -> None:
         """Runs a call that may block on a thread of its own, and passes its outcome to then."""
 
@@ -96,7 +100,7 @@ class Loop:
         # Most timers are stopped long before they are due.
         if len(self._timers) >= self._compact_at:
             self._timers.sort()
-            self._timers[:] = [entry for entry in self._timers if entry[2].call is not _stopped]
+            self._timers[:] = [entry for entry in self._timers if entry[2].call is not _do_nothing]
             self._compact_at = 2 * len(self._timers) + 128
         heapq.heappush(self._timers, (timer.due, next(self._order), timer))
 
@@ -128,8 +132,8 @@ class Timer:
 
     def stop(self) -> None:
         """Ends the timer for good, and lets go of its function."""
-        self.due, self.call = math.inf, _stopped
+        self.due, self.call = math.inf, _do_nothing
 
 
-def _stopped() -> None:
+def _do_nothing() -> None:
     pass

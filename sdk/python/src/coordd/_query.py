@@ -1,13 +1,16 @@
 """One request without a session, which reads the state of a lock."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 
 from . import _time
+from ._backlog import READS
 from ._call import ANSWER_SECONDS, Call
 from ._engine import Engine
 from ._errors import CoorddError, ReplyError, Unavailable, closed_error
 from ._loop import Timer
+from ._pipeline import TOO_MANY_CALLS
 from ._replies import HOLDER, INFO, NODE_CODES, as_error, has_form, refusal
 from ._resp import Command, Reply
 
@@ -30,6 +33,7 @@ class Query(Call):
         self._engine, self._pipeline, self._wake = engine, engine.acquires[0], wake
         self._command: Command = ("LOCK.INFO", name, "BRIEF")
         self._problem = f"cannot read the lock {name!r}"
+        self.deadline = math.inf
         self.is_free = False
         self.holder: Holder | None = None
         self._has_ended = False
@@ -77,7 +81,7 @@ class Query(Call):
             self.holder = Holder(first["client"], first["token"], first["meta"])
         elif reply["state"] == "held" and reply["holders"] and len(command) > 2:
             self._command = command[:2]
-            self._pipeline.submit(self)
+            self._pipeline.submit(self, READS)
             return True
         elif reply["state"] == "held":
             self.holder = Holder("", reply["token"], "")
@@ -87,7 +91,10 @@ class Query(Call):
 
     def repeat(self, command: Command) -> None:
         if not self._has_ended:
-            self._pipeline.submit(self)
+            self._pipeline.submit(self, READS)
+
+    def drop(self) -> None:
+        self.fail(Unavailable(f"{self._problem}: {TOO_MANY_CALLS}"))
 
     def fail(self, error: CoorddError) -> None:
         if not self._has_ended:
@@ -105,12 +112,16 @@ class Query(Call):
             self.fail(closed_error())
         else:
             self._engine.add(self)
-            self._timer.set(_time.now() + ANSWER_SECONDS)
-            self._pipeline.submit(self)
+            self.deadline = _time.now() + ANSWER_SECONDS
+            self._timer.set(self.deadline)
+            self._pipeline.submit(self, READS)
 
     def _on_timeout(self) -> None:
-        reason = self._pipeline.problem or "no node has answered in time"
-        self.fail(Unavailable(f"{self._problem}: {reason}"))
+        if self._pipeline.is_overloaded_for(self):
+            self.drop()
+        else:
+            reason = self._pipeline.problem or "no node has answered in time"
+            self.fail(Unavailable(f"{self._problem}: {reason}"))
 
     def _finish(self) -> None:
         self._timer.stop()
