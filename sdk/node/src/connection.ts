@@ -3,26 +3,20 @@ import tls from "node:tls";
 
 import type { Endpoint } from "./endpoint.js";
 import { NodeError, NodeRefused, NodeSilent } from "./failures.js";
+import type { Listener } from "./link.js";
 import { type Loop, Timer } from "./loop.js";
 import { asError } from "./replies.js";
-import { type Command, encode, Push, Reader, type Reply } from "./resp.js";
+import { type Command, encode, Push, Reader } from "./resp.js";
 import { exactNow, now, type Timeout } from "./time.js";
 
 /** A TCP handshake keeps the process alive even if its socket is unreferenced. */
 const LONGEST_TCP_HANDSHAKE_MS = 1900;
 
-export interface Listener {
-  readonly timeout: Timeout;
-  /** It may throw a NodeError, which fails the connection. */
-  onReply(reply: Reply, waitedMs: number): void;
-  onPush(push: Push): void;
-  /** It must close the connection. */
-  onFailure(error: NodeError): void;
-}
-
 /** A socket that keeps no process alive. It is not opened again, and is silent once it is closed. */
 export class Connection {
   nodeId = "";
+  /** How long the latest reply has taken. */
+  waitedMs = 0;
   #isOpen = true;
   readonly #socket: net.Socket;
   readonly #reader = new Reader();
@@ -37,6 +31,7 @@ export class Connection {
     readonly address: string,
     secureContext: tls.SecureContext | undefined,
     public listener: Listener,
+    public timeout: Timeout,
   ) {
     const target = { host: address, port: endpoint.port };
     // A node refuses a server name that ends with a dot.
@@ -77,7 +72,7 @@ export class Connection {
 
   #beginStep(): void {
     const atMostMs = this.#socket.connecting ? LONGEST_TCP_HANDSHAKE_MS : Infinity;
-    [this.#stepBegan, this.#stepLimitMs] = [now(), Math.min(this.listener.timeout.ms, atMostMs)];
+    [this.#stepBegan, this.#stepLimitMs] = [now(), Math.min(this.timeout.ms, atMostMs)];
     this.#timer.set(this.#unanswered > 0 ? this.#stepBegan + this.#stepLimitMs : Infinity);
   }
 
@@ -85,14 +80,14 @@ export class Connection {
     const began = this.#stepBegan;
     this.loop.afterReads(() => {
       if (this.#stepBegan !== began || !this.#isOpen) return;
-      this.listener.timeout.observe(this.#stepLimitMs);
+      this.timeout.observe(this.#stepLimitMs);
       this.fail(new NodeSilent(`no answer within ${Math.round(this.#stepLimitMs)} ms`));
     });
   }
 
   #deliver(data: Buffer): void {
     // Time beyond the limit was spent in this process, and says nothing about the node.
-    const waitedMs = Math.min(exactNow() - this.#stepBegan, this.#stepLimitMs);
+    this.waitedMs = Math.min(exactNow() - this.#stepBegan, this.#stepLimitMs);
     const before = this.#unanswered;
     try {
       for (const message of this.#reader.feed(data)) {
@@ -100,7 +95,8 @@ export class Connection {
           this.listener.onPush(message);
         } else if (this.#unanswered > 0) {
           this.#unanswered--;
-          this.listener.onReply(message, waitedMs);
+          this.timeout.observe(this.waitedMs);
+          this.listener.onReply(message);
         } else {
           throw new NodeError(`the node has ended the connection: ${asError(message).text}`);
         }

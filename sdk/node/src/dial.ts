@@ -1,46 +1,50 @@
-import { Connection, type Listener } from "./connection.js";
+import { Connection } from "./connection.js";
 import type { Endpoint } from "./endpoint.js";
 import { NodeError, NodeRefused, NodeSilent } from "./failures.js";
+import type { Connector, ConnectorHost, LinkUser, Listener } from "./link.js";
 import { Timer } from "./loop.js";
-import { type Cluster, type Nodes, OtherCluster } from "./nodes.js";
+import { type Cluster, Nodes, OtherCluster } from "./nodes.js";
 import { type Command, type Reply, ReplyError } from "./resp.js";
-import { now, type Timeout } from "./time.js";
+import type { Settings } from "./settings.js";
+import { now } from "./time.js";
 
 const TEMPORARY = /^(LOADING|BUSY|QUOTA|LIMIT|OOM|ERR max number of clients)/;
 
 /** A process that has nothing else to do exits during this pause between two TCP handshakes. */
 const EXIT_PAUSE_MS = 20;
 
-interface Owner {
-  readonly renews: boolean;
-  isNeeded(): boolean;
-  onConnected(connection: Connection): void;
-  /** The error is a NodeRefused if most endpoints have refused the client. */
-  onDialFailed(error: NodeError): void;
+/** Returns the Connector for the nodes of a real cluster. */
+export function dialer(host: ConnectorHost, settings: Settings): Connector {
+  const nodes = new Nodes(host, settings);
+  return (user) => {
+    const dial = new Dial(nodes, user);
+    nodes.resolve(() => dial.tryNext());
+    return () => dial.cancel();
+  };
 }
 
 type Check = (reply: Reply) => void;
 
 /** One round of attempts to connect, which tries each known address once. */
-export class Dial implements Listener {
-  readonly timeout: Timeout;
+class Dial implements Listener {
   readonly #errors: Map<Endpoint, Map<string, NodeError>>;
   readonly #timer: Timer;
   #connection: Connection | undefined;
   /** One for each unanswered command. */
   #checks: Check[] = [];
+  #isCancelled = false;
 
   constructor(
     private readonly nodes: Nodes,
-    private readonly owner: Owner,
+    private readonly user: LinkUser,
   ) {
-    this.timeout = nodes.handshakeTimeout;
     this.#errors = new Map(nodes.endpoints.map((one) => [one, new Map<string, NodeError>()]));
-    this.#timer = new Timer(nodes.loop, () => this.tryNext());
+    this.#timer = new Timer(nodes.host.loop, () => this.tryNext());
   }
 
   tryNext(): void {
-    for (const endpoint of this.owner.isNeeded() ? this.nodes.endpoints : []) {
+    if (this.#isCancelled) return;
+    for (const endpoint of this.user.isNeeded() ? this.nodes.endpoints : []) {
       const address = endpoint.addresses.find((one) => !this.#errors.get(endpoint)?.has(one));
       if (address) return this.#connect(endpoint, address);
     }
@@ -48,15 +52,16 @@ export class Dial implements Listener {
   }
 
   cancel(): void {
+    this.#isCancelled = true;
     this.#timer.stop();
     this.#connection?.close();
   }
 
-  onReply(reply: Reply, waitedMs: number): void {
-    this.timeout.observe(waitedMs);
-    this.nodes.replyTimeout.observe(waitedMs);
+  onReply(reply: Reply): void {
+    const connection = this.#connection!;
+    this.nodes.replyTimeout.observe(connection.waitedMs);
     this.#checks.shift()?.(reply);
-    if (this.#checks.length === 0) this.owner.onConnected(this.#connection!);
+    if (this.#checks.length === 0) this.#handOver(connection);
   }
 
   onPush(): void {}
@@ -78,17 +83,25 @@ export class Dial implements Listener {
     }
     steps.push([["HELLO", 3], checkGreeting]);
     // A node that refuses this still serves the waits.
-    if (!this.owner.renews) steps.push([["CLIENT", "CAPA", "WITHDRAW-WAITS"], () => undefined]);
+    if (!this.user.renews) steps.push([["CLIENT", "CAPA", "WITHDRAW-WAITS"], () => undefined]);
     steps.push([["INFO", "coordd"], (reply) => this.#checkCluster(reply)]);
     this.#checks = steps.map(([, check]) => check);
-    this.#connection = new Connection(this.nodes.loop, endpoint, address, tls?.(), this);
+    const { host, handshakeTimeout } = this.nodes;
+    this.#connection = new Connection(
+      host.loop,
+      endpoint,
+      address,
+      tls?.(),
+      this,
+      handshakeTimeout,
+    );
     this.#connection.send(steps.map(([command]) => command));
   }
 
   #checkCluster(info: Reply): void {
     const code = info instanceof ReplyError ? info.code : "";
     // A quota must not keep renewals out, and another cluster cannot renew a session.
-    if (code === "NOPERM" || (code === "QUOTA" && this.owner.renews)) return;
+    if (code === "NOPERM" || (code === "QUOTA" && this.user.renews)) return;
     checkGreeting(info);
     const lines = typeof info === "string" ? info : "";
     const field = (name: string) => new RegExp(`^${name}:(.*)`, "m").exec(lines)?.[1];
@@ -97,6 +110,20 @@ export class Dial implements Listener {
     if (!id) throw new NodeError("the node has not joined a cluster yet");
     this.nodes.admit({ id, predecessors: field("predecessors")?.split(",").filter(Boolean) ?? [] });
     this.#connection!.nodeId = field("node_id") ?? "";
+  }
+
+  #handOver(connection: Connection): void {
+    const { nodes, user } = this;
+    [connection.listener, connection.timeout] = [user, nodes.replyTimeout];
+    nodes.connections.add(connection);
+    user.onConnected({
+      send: (commands) => connection.send(commands),
+      close: (keepSubscriptions) => {
+        nodes.connections.delete(connection);
+        connection.close(keepSubscriptions);
+      },
+      avoidNode: (error) => nodes.leave(connection, error),
+    });
   }
 
   #giveUp(): void {
@@ -111,7 +138,7 @@ export class Dial implements Listener {
       problems.push(`${host}:${port}: ${messages || lookupError || "no address is known yet"}`);
     }
     const kind = 2 * refusing > this.#errors.size ? NodeRefused : NodeError;
-    this.owner.onDialFailed(new kind(problems.join("; ")));
+    this.user.onConnectFailed(new kind(problems.join("; ")));
   }
 }
 

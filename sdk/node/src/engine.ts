@@ -1,117 +1,117 @@
-import { hostname } from "node:os";
-import { basename, isAbsolute } from "node:path";
-
-import { CoorddError, LockerClosedError, MisconfiguredError } from "./errors.js";
+import type { Call } from "./call.js";
+import { CoorddError, MisconfiguredError } from "./errors.js";
 import type { Events } from "./events.js";
 import { NodeError } from "./failures.js";
-import type { Hold } from "./hold.js";
+import type { Connector, ConnectorHost } from "./link.js";
 import { Loop } from "./loop.js";
-import { Nodes } from "./nodes.js";
-import { type Channel, Pipeline } from "./pipeline.js";
-import type { Query } from "./query.js";
-import type { Session } from "./session.js";
-import type { Settings } from "./settings.js";
+import { Pipeline } from "./pipeline.js";
 import { warn } from "./warn.js";
 
-/** The connections, holds and sessions of a Locker. */
-export class Engine {
-  readonly clientName = clientName();
-  readonly loop = new Loop(this);
-  readonly renewals: Channel;
-  /** The first pipeline for acquires, which also carries all opens and queries. */
-  readonly opens: Channel;
-  readonly holds = new Set<Hold>();
-  readonly queries = new Set<Query>();
-  readonly sessions = new Set<Session>();
+/** The pipelines and the running calls of a Locker. */
+export class Engine implements ConnectorHost {
+  readonly loop: Loop = new Loop(this);
+  readonly renewals: Pipeline;
+  /** The first pipeline for acquires, which also carries all opens and reads. */
+  readonly opens: Pipeline;
   isClosed = false;
-  readonly #acquires: Channel[];
-  readonly #newPipeline: (renews: boolean) => Channel;
+  readonly #connector: Connector;
+  readonly #pipelines: Pipeline[];
+  readonly #calls = new Set<Call>();
+  #needingRenewals = 0;
+  #keepingProcessAlive = 0;
   #closed: Promise<void> | undefined;
+  /** The calls that delay the close, with the functions that report their end. */
+  readonly #awaited = new Map<Call, () => void>();
 
   constructor(
-    cluster: Settings | Channel,
+    newConnector: (host: ConnectorHost) => Connector,
     readonly events: Events | undefined,
   ) {
-    if ("submit" in cluster) {
-      this.#newPipeline = () => cluster;
-    } else {
-      const nodes = new Nodes(this.loop, cluster, () => {
-        for (const one of this.sessions) one.lose("the client has moved to another cluster");
-      });
-      this.#newPipeline = (renews) => new Pipeline(this, nodes, renews);
-    }
-    this.renewals = this.#newPipeline(true);
-    this.opens = this.#newPipeline(false);
-    this.#acquires = [this.opens];
+    this.#connector = newConnector(this);
+    this.renewals = new Pipeline(this, this.#connector, true);
+    this.opens = new Pipeline(this, this.#connector, false);
+    this.#pipelines = [this.renewals, this.opens];
   }
 
-  isBusy(): boolean {
-    return this.holds.size + this.sessions.size > 0;
+  /** Returns a copy, because a call that is told something may end, or start another. */
+  get calls(): Call[] {
+    return [...this.#calls];
   }
 
-  /** A release that is still repeated ends with the process. */
+  add(call: Call): void {
+    this.#calls.add(call);
+    this.#count(call, 1);
+  }
+
+  remove(call: Call): void {
+    if (!this.#calls.delete(call)) return;
+    this.#count(call, -1);
+    this.#awaited.get(call)?.();
+    this.#awaited.delete(call);
+  }
+
+  needsRenewals(): boolean {
+    return this.#needingRenewals > 0;
+  }
+
   keepsProcessAlive(): boolean {
-    return this.holds.size + this.queries.size > 0;
+    return this.#keepingProcessAlive > 0;
   }
 
-  pipelineForWait(): Channel {
-    let pipeline = this.#acquires.find((one) => !one.isFull());
-    if (!pipeline) this.#acquires.push((pipeline = this.#newPipeline(false)));
+  /** Returns a pipeline for acquires that has room for another subscription. */
+  pipelineWithRoom(): Pipeline {
+    let pipeline = this.#pipelines.find((one) => !one.renews && !one.isFull());
+    if (!pipeline) this.#pipelines.push((pipeline = new Pipeline(this, this.#connector, false)));
     return pipeline;
   }
 
   flush(): void {
-    this.renewals.flush();
-    for (const pipeline of this.#acquires) pipeline.flush();
+    // A batch that is answered at once can make further requests due on any pipeline.
+    while (this.#pipelines.some((pipeline) => pipeline.flush()));
+  }
+
+  reconnectNow(): void {
+    for (const pipeline of this.#pipelines) pipeline.endPause();
   }
 
   onRenewalsConnected(): void {
-    for (const hold of this.holds) hold.tryToEnter();
+    for (const call of this.calls) call.onRenewalsConnected?.();
+  }
+
+  onClusterChanged(): void {
+    for (const call of this.calls) call.onClusterChanged?.();
   }
 
   onRefused({ message }: NodeError): void {
-    for (const call of [...this.holds, ...this.queries]) {
-      call.fail(new MisconfiguredError(`check the addresses, the login and TLS: ${message}`));
+    for (const call of this.calls) {
+      call.fail?.(new MisconfiguredError(`check the addresses, the login and TLS: ${message}`));
     }
   }
 
-  /** Gives an unexpected error to the waiting callers. Running work keeps its locks. */
+  /** Gives an unexpected error to the calls, and begins again with new connections. */
   recover(cause: unknown): void {
     const message = `unexpected error in the package coordd: ${String(cause)}`;
     warn(message);
-    for (const call of [...this.holds, ...this.queries]) {
-      call.fail(new CoorddError(message, { cause }));
-    }
-    for (const pipeline of [this.renewals, ...this.#acquires]) {
-      pipeline.reset(new NodeError(message));
-    }
+    for (const call of this.calls) call.fail?.(new CoorddError(message, { cause }));
+    for (const pipeline of this.#pipelines) pipeline.reset(new NodeError(message));
   }
 
-  /** Ends the calls that wait, and resolves when their sessions are closed. */
+  /** Tells the calls, and resolves when those that delay the close have ended. */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
   }
 
   async #close(): Promise<void> {
     this.isClosed = true;
-    const waiting = [...this.holds].filter((hold) => hold.endsAtClose());
-    const ended = Promise.all(waiting.map((hold) => hold.nextWake()));
-    this.loop.run(() => {
-      for (const call of [...waiting, ...this.queries]) call.fail(closedError());
-    });
-    await ended;
+    this.loop.run(() => this.calls.forEach((call) => call.onLockerClosed?.()));
+    const end = (call: Call) => new Promise<void>((resolve) => this.#awaited.set(call, resolve));
+    await Promise.all(this.calls.filter((call) => call.delaysClose).map(end));
     // The flush that closes the connections runs first.
     await new Promise<void>((resolve) => this.loop.afterReads(resolve));
   }
-}
 
-export function closedError(): LockerClosedError {
-  return new LockerClosedError("the Locker is closed");
-}
-
-function clientName(): string {
-  // Without a script, as with --eval, argv[1] is an arbitrary argument.
-  const script = process.argv[1] ?? "";
-  const program = basename(isAbsolute(script) ? script : process.execPath);
-  return `${hostname()}[${process.pid}] ${program}`.replace(/[^ -~]/gu, "-").slice(0, 256);
+  #count(call: Call, change: number): void {
+    if (call.needsRenewals) this.#needingRenewals += change;
+    if (call.keepsProcessAlive) this.#keepingProcessAlive += change;
+  }
 }

@@ -1,5 +1,8 @@
 import { inspect } from "node:util";
 
+import type { Claim } from "./claims.js";
+import type { CoorddError } from "./errors.js";
+import { now } from "./time.js";
 import type { LockEvent } from "./types.js";
 import { warn } from "./warn.js";
 
@@ -14,8 +17,9 @@ export class Events {
   }
 
   /** The hook runs after the engine's step, so it may fail, or call the Locker. */
-  report(event: LockEvent): void {
-    Promise.resolve(event)
+  report(kind: LockEvent["kind"], claim: Claim, since: number, error?: CoorddError): void {
+    if (claim.isMark) return;
+    Promise.resolve({ kind, names: claim.names, ms: now() - since, error })
       .then(this.hook)
       .catch((error: unknown) => warn(`onEvent has failed: ${inspect(error)}`));
   }

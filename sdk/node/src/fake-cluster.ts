@@ -1,14 +1,17 @@
 import { Engine } from "./engine.js";
 import type { Events } from "./events.js";
+import type { LinkUser } from "./link.js";
 import type { Timer } from "./loop.js";
-import type { Channel, Request, Wait } from "./pipeline.js";
-import { type Command, type Reply, ReplyError } from "./resp.js";
+import { type Command, Push, type Reply, ReplyError } from "./resp.js";
+import { FORCED_LOSS, Session } from "./session.js";
 import { now } from "./time.js";
 
 /** A Locker whose options are a key here uses that engine. Its public types do not show this. */
 export const fakeEngines = new WeakMap<object, Engine>();
 
 const OUTAGE = "the fake cluster is unavailable";
+/** The pause after a refused renewal would otherwise delay closes, and the end of an outage. */
+const RECONNECT_MS = 5;
 
 /** An acquire, from its place in the queue until its names are free. */
 interface Entry {
@@ -38,43 +41,17 @@ interface FakeSession {
 const fields = (values: Record<string, Reply>) => new Map<Reply, Reply>(Object.entries(values));
 
 /** Answers the commands of one Locker from memory, in place of its connections. */
-export class FakeCluster implements Channel {
-  readonly acquires = new Set<Wait>();
-  readonly waits = new Map<string, Wait>();
+export class FakeCluster {
   readonly engine: Engine;
-  problem = "";
-  readonly #requests = new Set<Request>();
-  /** The renewals that an outage has left without an answer. */
-  readonly #unanswered = new Set<Request>();
+  #isAvailable = true;
+  readonly #connected = new Set<LinkUser>();
   readonly #sessions = new Map<string, FakeSession>();
   readonly #locks = new Map<string, { holders: Set<Entry>; queue: Set<Entry> }>();
   #lastId = 0;
   #lastToken = 0;
 
   constructor(events: Events | undefined) {
-    this.engine = new Engine(this, events);
-  }
-
-  isConnected = () => true;
-  isFull = () => false;
-  reset = () => undefined;
-
-  submit(request: Request): void {
-    this.#requests.add(request);
-  }
-
-  withdraw(request: Request): void {
-    this.#requests.delete(request);
-    this.#unanswered.delete(request);
-  }
-
-  flush(): void {
-    for (const request of this.#requests) {
-      this.#requests.delete(request);
-      const [command, sentAt] = [request.command(), now()];
-      if (this.problem && command?.[0] === "SESSION.RENEW") this.#unanswered.add(request);
-      else if (command) request.handle(command, this.#answer(command), sentAt);
-    }
+    this.engine = new Engine(() => (user) => this.#connect(user), events);
   }
 
   take(name: string): void {
@@ -94,27 +71,38 @@ export class FakeCluster implements Channel {
     const ids = new Set(entries.filter((one) => one.id && !one.hasEnded).map(({ id }) => id));
     if (ids.size === 0) throw new Error(`this locker does not hold "${name}"`);
     this.engine.loop.run(() => {
-      for (const session of this.engine.sessions) {
-        if (ids.has(session.credentials[0])) session.lose("it was taken away by force");
+      // A real holder would learn of it only with its next renewal.
+      for (const call of this.engine.calls) {
+        if (call instanceof Session && ids.has(call.id)) call.lose(FORCED_LOSS);
       }
       for (const entry of entries) this.#remove(entry);
     });
   }
 
   setAvailable(available: boolean): void {
-    this.problem = available ? "" : OUTAGE;
+    this.#isAvailable = available;
     this.engine.loop.run(() => {
-      for (const request of this.#unanswered) this.submit(request);
-      this.#unanswered.clear();
+      this.engine.reconnectNow();
       this.#handOver([...this.#locks.keys()]);
     });
+  }
+
+  #connect(user: LinkUser): () => void {
+    this.#connected.add(user);
+    user.onConnected({
+      send: (commands) => commands.forEach((command) => user.onReply(this.#answer(command))),
+      close: () => this.#connected.delete(user),
+      avoidNode: () => this.engine.loop.after(RECONNECT_MS, () => this.engine.reconnectNow()),
+    });
+    return () => undefined;
   }
 
   #answer([command, ...args]: Command): Reply {
     const first = String(args[0]);
     if (command === "SESSION.CLOSE") return this.#close(first);
+    if (command === "LOCK.AWAIT") return this.#await(String(args[1]));
     // Of all errors, only those for a limit make a call unavailable at once.
-    if (this.problem) return new ReplyError(`LIMIT ${OUTAGE}`);
+    if (!this.#isAvailable) return new ReplyError(`LIMIT ${OUTAGE}`);
     if (command === "LOCK.INFO") return this.#info(first);
     if (command === "SESSION.RENEW") return this.#renew(first);
     if (command !== "SESSION.OPEN") return this.#acquire(command, args);
@@ -128,7 +116,7 @@ export class FakeCluster implements Channel {
     if (!session) return new ReplyError("NOSESSION the session has ended");
     session.expiry?.stop();
     // No session expires during an outage, which stops the clock of a real cluster.
-    const expire = () => (this.problem ? this.#renew(id) : this.#close(id));
+    const expire = () => (this.#isAvailable ? this.#close(id) : this.#renew(id));
     session.expiry = this.engine.loop.after(session.ttlMs, expire);
     const time = now();
     const lease = { now_ms: time, deadline_ms: time + session.ttlMs };
@@ -141,6 +129,12 @@ export class FakeCluster implements Channel {
     session?.expiry?.stop();
     if (session?.entry) this.#end(session.entry);
     return "OK";
+  }
+
+  #await(id: string): Reply {
+    const entry = this.#sessions.get(id)?.entry;
+    if (!entry || entry.hasEnded) return new ReplyError("NOTHELD the wait has ended");
+    return entry.grant ?? fields({ queued: 1, waiter: id });
   }
 
   #info(name: string): Reply {
@@ -249,11 +243,11 @@ export class FakeCluster implements Channel {
   }
 
   #handOver(names: string[]): void {
-    for (const name of this.problem ? [] : names) {
+    for (const name of this.#isAvailable ? names : []) {
       for (const entry of this.#locks.get(name)?.queue ?? []) {
         if (this.#obstacle(entry) !== undefined) break;
-        const grant = this.#grant(entry);
-        this.waits.get(entry.id)?.handleOutcome(grant);
+        const push = new Push(["granted", name, entry.id, this.#grant(entry)]);
+        for (const user of this.#connected) user.onPush(push);
       }
     }
   }

@@ -1,9 +1,9 @@
 import type { Connection } from "./connection.js";
 import { Endpoint } from "./endpoint.js";
 import { NodeError, NodeSilent } from "./failures.js";
-import type { Loop } from "./loop.js";
+import type { ConnectorHost } from "./link.js";
 import type { Settings } from "./settings.js";
-import { now, Timeout } from "./time.js";
+import { Timeout } from "./time.js";
 import { warn } from "./warn.js";
 
 /** The first connection waits this long for the first name, to follow the order of the endpoints. */
@@ -30,30 +30,32 @@ export class Nodes {
   readonly replyTimeout = new Timeout();
   /** Behind a load balancer, handshakes with a silent node must not prolong waits for others. */
   readonly handshakeTimeout = new Timeout();
-  newAddressAt = 0;
-  #firstDialAt: number | undefined;
+  /** The dials that wait for the first lookup. It is undefined once that wait is over. */
+  #firstDials: (() => void)[] | undefined = [];
   #cluster: Cluster = { id: "", predecessors: [] };
 
   constructor(
-    readonly loop: Loop,
+    readonly host: ConnectorHost,
     readonly settings: Settings,
-    private readonly onMove: () => void,
   ) {
     this.endpoints = settings.endpoints.map(({ host, port }) => new Endpoint(host, port));
   }
 
-  /** Starts the lookups that are due, and returns the earliest time for a connection. */
-  resolve(): number {
+  /** Starts the lookups that are due, and calls `dial` as soon as a connection may be tried. */
+  resolve(dial: () => void): void {
     for (const endpoint of this.endpoints) {
-      endpoint.resolve(this.loop, (hasNewAddress) => {
-        if (hasNewAddress) this.newAddressAt = now();
+      endpoint.resolve(this.host.loop, (hasNewAddress) => {
+        if (hasNewAddress) this.host.reconnectNow();
+        if (hasNewAddress && endpoint === this.endpoints[0]) this.#startFirstDials();
         if (endpoint.lookupError && endpoint.addresses.length > 0) {
           warn(`using the last addresses of ${endpoint.host}: ${endpoint.lookupError}`);
         }
       });
     }
-    this.#firstDialAt ??= now() + FIRST_LOOKUP_MS;
-    return this.endpoints[0]?.addresses.length ? 0 : this.#firstDialAt;
+    if (!this.#firstDials) return dial();
+    this.#firstDials.push(dial);
+    if (this.endpoints[0]?.addresses.length) this.#startFirstDials();
+    else this.host.loop.after(FIRST_LOOKUP_MS, () => this.#startFirstDials());
   }
 
   recordFailure(endpoint: Endpoint, address: string): void {
@@ -89,7 +91,13 @@ export class Nodes {
     for (const connection of this.connections) {
       connection.fail(new NodeError("the client has moved to another cluster"));
     }
-    this.onMove();
+    this.host.onClusterChanged();
+  }
+
+  #startFirstDials(): void {
+    const dials = this.#firstDials ?? [];
+    this.#firstDials = undefined;
+    for (const dial of dials) dial();
   }
 }
 

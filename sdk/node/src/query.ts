@@ -1,9 +1,10 @@
-import { closedError, type Engine } from "./engine.js";
+import type { Call } from "./call.js";
+import type { Engine } from "./engine.js";
 import { UnavailableError } from "./errors.js";
 import type { Timer } from "./loop.js";
 import type { Request } from "./pipeline.js";
-import { asError, integer, NODE_CODES, refusal, text } from "./replies.js";
-import { type Command, type Reply, ReplyError } from "./resp.js";
+import { asError, closedError, integer, isNodeError, refusal, text } from "./replies.js";
+import type { Command, Reply } from "./resp.js";
 import { onAbort } from "./signals.js";
 import { ANSWER_MS } from "./time.js";
 import type { Holder } from "./types.js";
@@ -30,9 +31,11 @@ export async function readLock(engine: Engine, name: string, signal?: AbortSigna
 }
 
 /** One request without a session, which is repeated until a node answers it. */
-export class Query implements Request {
+export class Query implements Call, Request {
+  readonly keepsProcessAlive = true;
   readonly #timer: Timer;
   #isBrief = true;
+  #hasEnded = false;
 
   constructor(
     private readonly engine: Engine,
@@ -40,7 +43,7 @@ export class Query implements Request {
     private readonly resolve: (state: LockState) => void,
     private readonly reject: (error: unknown) => void,
   ) {
-    engine.queries.add(this);
+    engine.add(this);
     engine.opens.submit(this);
     this.#timer = engine.loop.after(ANSWER_MS, () => {
       const message = `cannot read "${name}": ${engine.opens.problem || "no reply in time"}`;
@@ -53,7 +56,7 @@ export class Query implements Request {
   }
 
   handle([command]: Command, reply: Reply): boolean {
-    if (reply instanceof ReplyError && NODE_CODES.includes(reply.code)) return false;
+    if (isNodeError(reply)) return false;
     const listed = reply instanceof Map ? reply.get("holders") : undefined;
     const holders = Array.isArray(listed) ? listed : [];
     // The list also has former holders of a shared lock or a semaphore, whose places are kept.
@@ -72,7 +75,7 @@ export class Query implements Request {
   }
 
   repeat(): void {
-    if (this.engine.queries.has(this)) this.engine.opens.submit(this);
+    if (!this.#hasEnded) this.engine.opens.submit(this);
   }
 
   fail(error: unknown): void {
@@ -80,10 +83,15 @@ export class Query implements Request {
     this.#end();
   }
 
+  onLockerClosed(): void {
+    this.fail(closedError());
+  }
+
   #end(): void {
+    this.#hasEnded = true;
     this.#timer.stop();
     this.engine.opens.withdraw(this);
-    this.engine.queries.delete(this);
+    this.engine.remove(this);
   }
 }
 

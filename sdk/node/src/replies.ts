@@ -1,9 +1,29 @@
-import { type CoorddError, LockBusyError, MisconfiguredError, UnavailableError } from "./errors.js";
-import { type Reply, ReplyError } from "./resp.js";
+import {
+  type CoorddError,
+  LockBusyError,
+  LockerClosedError,
+  MisconfiguredError,
+  UnavailableError,
+} from "./errors.js";
+import { type Push, type Reply, ReplyError } from "./resp.js";
 
-/** Errors that another node or a new login may not give. */
-export const NODE_CODES = ["LOADING", "BUSY", "NOAUTH"];
 export const LIMIT_CODES = ["QUOTA", "LIMIT", "OOM"];
+
+/** Reports an error that another node or a new login may not give. */
+export function isNodeError(reply: Reply): boolean {
+  return reply instanceof ReplyError && ["LOADING", "BUSY", "NOAUTH"].includes(reply.code);
+}
+
+/** Returns what a push is about, which is the ID of a waiter. */
+export function subjectOf({ items: [, , waiter] }: Push): string {
+  return typeof waiter === "string" ? waiter : "";
+}
+
+/** Returns the grant or the error of a push that ends a wait, and undefined for any other. */
+export function outcomeOf({ items: [kind, , , outcome = null] }: Push): Reply | undefined {
+  if (kind === "refused") return typeof outcome === "string" ? new ReplyError(outcome) : null;
+  return kind === "granted" ? outcome : undefined;
+}
 
 export function text(reply: Reply, field: string): string | undefined {
   const value = reply instanceof Map ? reply.get(field) : undefined;
@@ -30,6 +50,10 @@ export function refusal(action: string, command: string, { code, text }: ReplyEr
   const kind = LIMIT_CODES.includes(code) ? UnavailableError : MisconfiguredError;
   const advice = code === "NOPERM" ? `; it needs the permission ${command.toLowerCase()}` : "";
   return new kind(`cannot ${action}: ${text}${advice}`);
+}
+
+export function closedError(): LockerClosedError {
+  return new LockerClosedError("the Locker is closed");
 }
 
 /** Describes a lock in a message. */

@@ -1,41 +1,43 @@
+import { Acquire } from "./acquire.js";
 import { inRange } from "./arguments.js";
+import type { Block } from "./block.js";
 import type { Claim } from "./claims.js";
 import type { Engine } from "./engine.js";
-import { Hold, State } from "./hold.js";
 import type { Loop } from "./loop.js";
 import { onAbort, updateOnRead } from "./signals.js";
 import type { Held } from "./types.js";
 
-/** Acquires a claim, calls `block`, and releases the claim when the block has settled. */
+/** Acquires a claim, calls `body`, and releases the claim when the body has settled. */
 export async function withHold<T>(
   engine: Engine,
   claim: Claim,
-  block: (context: WorkContext) => Promise<T> | T,
+  body: (context: WorkContext) => Promise<T> | T,
 ): Promise<T> {
   const { signal } = claim;
   signal?.throwIfAborted();
   const { loop } = engine;
-  const hold = new Hold(engine, claim);
-  const stopListening = onAbort(signal, (reason) => loop.run(() => hold.cancel(reason)));
-  await new Promise<void>((resolve) => {
-    hold.wake = resolve;
-    loop.run(() => hold.start());
-  });
-  stopListening();
-  if (hold.state !== State.Entered) throw hold.error;
-  const context = new WorkContext(loop, hold, signal);
+  const granted = Promise.withResolvers<Block>();
+  const acquire = new Acquire(engine, claim, granted);
+  const stopListening = onAbort(signal, (reason) => loop.run(() => acquire.cancel(reason)));
+  loop.run(() => acquire.start());
+  let block: Block;
   try {
-    return await block(context);
+    block = await granted.promise;
+  } finally {
+    stopListening();
+  }
+  const context = new WorkContext(loop, block, signal);
+  try {
+    return await body(context);
   } finally {
     await new Promise<void>((resolve) => {
-      loop.run(() => hold.close());
-      hold.wake = resolve;
+      loop.run(() => block.close(resolve));
       context.end();
     });
   }
 }
 
-/** Runs the work of a hold, and tells it of a loss. */
+/** Runs the work of a block, and tells it of a loss. */
 export class WorkContext {
   /** It is made when the work first asks for its signal, because that costs as much as a request. */
   #stop: AbortController | undefined;
@@ -47,34 +49,34 @@ export class WorkContext {
 
   constructor(
     private readonly loop: Loop,
-    private readonly hold: Hold,
+    private readonly block: Block,
     private readonly callerSignal: AbortSignal | undefined,
   ) {
-    hold.wake = () => this.#update();
+    block.onLoss = () => this.#update();
   }
 
   async run<T>(work: (held: Held) => T | PromiseLike<T>): Promise<T> {
-    const { hold } = this;
+    const { block } = this;
     const getSignal = () => this.#signal();
     const held: Held = {
-      token: hold.token,
-      names: hold.claim.names,
+      token: block.token,
+      names: block.claim.names,
       get signal() {
         return getSignal();
       },
-      check: (ms = 0) => hold.check(inRange("ms", ms, 0, Infinity)),
+      check: (ms = 0) => block.check(inRange("ms", ms, 0, Infinity)),
       done: () => void (this.#isDone = true),
       waitLost: (timeoutMs = Infinity) => this.#waitLost(timeoutMs),
     };
     try {
-      hold.check(0);
+      block.check(0);
       this.callerSignal?.throwIfAborted();
       const result = await work(held);
-      const loss = hold.loss();
+      const loss = block.loss();
       if (loss && !this.#isDone) throw loss;
       return result;
     } catch (error) {
-      const value = hold.loss();
+      const value = block.loss();
       if (
         value &&
         !this.#isDone &&
@@ -89,7 +91,7 @@ export class WorkContext {
     }
   }
 
-  /** Aborts the signal. The hold must have begun to close. */
+  /** Aborts the signal. The block must have begun to close. */
   end(): void {
     this.#hasEnded = true;
     this.#stopListening?.();
@@ -98,13 +100,13 @@ export class WorkContext {
 
   async #waitLost(timeoutMs: number): Promise<boolean> {
     inRange("timeoutMs", timeoutMs, 0, Infinity);
-    if (this.hold.whyNotHeld()) return true;
+    if (this.block.whyNotHeld()) return true;
     const watchers = (this.#watchers ??= new Set());
     return new Promise((resolve) => {
       const finish = () => {
         timer.stop();
         watchers.delete(finish);
-        resolve(this.hold.whyNotHeld() !== undefined);
+        resolve(this.block.whyNotHeld() !== undefined);
       };
       const timer = this.loop.after(timeoutMs, finish);
       watchers.add(finish);
@@ -127,7 +129,7 @@ export class WorkContext {
   }
 
   #update(): void {
-    const reason = (this.#stop ?? this.#watchers) && this.hold.whyNotHeld();
+    const reason = (this.#stop ?? this.#watchers) && this.block.whyNotHeld();
     if (!reason) return;
     if (this.#hasEnded || !this.#isDone) this.#stop?.abort(reason);
     this.#watchers?.forEach((finish) => finish());

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 
 import * as imported from "coordd";
 
-import { Hold } from "../dist/hold.js";
+import { Acquire } from "../dist/acquire.js";
 import { Pipeline } from "../dist/pipeline.js";
 import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
 
@@ -214,9 +214,12 @@ test("many waits share one listener on a signal, and two connections", async (t)
 
 test("a burst of waits overfills no connection, also if a further one is slow", async (t) => {
   // A hundredth of the real limit.
-  t.mock.method(Pipeline.prototype, "isFull", function () {
-    return this.acquires.size >= 80;
-  });
+  for (const name of ["reserve", "unreserve"]) {
+    const original = Pipeline.prototype[name];
+    t.mock.method(Pipeline.prototype, name, function () {
+      for (let i = 0; i < 100; i++) original.call(this);
+    });
+  }
   const waits = new Map();
   let allOpened;
   const opened = new Promise((resolve) => (allOpened = resolve));
@@ -303,7 +306,7 @@ test("an unexpected error reaches the caller, and costs no lock", async (t) => {
   const [node, locker] = await start(t);
   const cause = new TypeError("a fault of the package");
   await locker.withLock("held", { waitMs: 0, ttlMs: 9000 }, async ({ check }) => {
-    const fault = t.mock.method(Hold.prototype, "handleOutcome", () => assert.fail(cause));
+    const fault = t.mock.method(Acquire.prototype, "handle", () => assert.fail(cause));
     const failed = locker.withLock("a", { waitMs: Infinity }, assert.fail);
     await assert.rejects(failed, { name: "CoorddError", cause });
     fault.mock.restore();

@@ -39,18 +39,18 @@ var mistakes = []mistake{
 		"asyncio", "TestNodeOfAnotherCluster", "the block was entered while another client",
 	},
 	{
-		"node rounds the token", "node/src/hold.ts",
+		"node rounds the token", "node/src/acquire.ts",
 		"BigInt(token)", "BigInt(Number(token))",
 		"node", "TestTokenKeeps64Bits", "the tokens are",
 	},
 	{
 		"node closes the session at a loss", "node/src/session.ts",
-		"this.owner.onLost();", "this.owner.onLost(); this.close();",
+		"this.owner.onLost?.();", "this.owner.onLost?.(); this.close();",
 		"node", "TestForcedUnlock", "during the block",
 	},
 	{
-		"node keeps the session of a failed acquire", "node/src/hold.ts",
-		"if (!this.#session) return this.#finish();", "if (this.error) return this.#finish();",
+		"node keeps the session of a failed acquire", "node/src/acquire.ts",
+		"return release(this.engine, this.#session, reject);", "return reject();",
 		"node", "TestWaitThatTimesOutLeavesNothing", "the session is closed",
 	},
 	{

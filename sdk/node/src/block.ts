@@ -1,0 +1,88 @@
+import type { Call } from "./call.js";
+import type { Claim } from "./claims.js";
+import type { Engine } from "./engine.js";
+import { LockLostError } from "./errors.js";
+import { release } from "./release.js";
+import { describe } from "./replies.js";
+import type { Owner, Session } from "./session.js";
+import { exactNow, now } from "./time.js";
+import { warn } from "./warn.js";
+
+enum State {
+  /** The work runs, even if the lock is lost. */
+  Running,
+  /** The caller waits for the close of the session. */
+  Closing,
+  Ended,
+}
+
+/** A granted lock, from the start of its work until its release. */
+export class Block implements Call, Owner {
+  readonly keepsProcessAlive = true;
+  /** Tells the work of a loss. */
+  onLoss: (() => void) | undefined;
+  #state = State.Running;
+  #loss: LockLostError | undefined;
+  readonly #began = now();
+
+  /** Takes the session over from the acquire. */
+  constructor(
+    private readonly engine: Engine,
+    readonly claim: Claim,
+    private readonly session: Session,
+    readonly token: bigint,
+  ) {
+    engine.add(this);
+    session.owner = this;
+    session.beginWork();
+  }
+
+  /** Returns the loss, if there is one by now or by the end of the work. */
+  loss(time?: number): LockLostError | undefined {
+    if (this.#state === State.Running && this.session.isLost(time)) {
+      this.#loss ??= new LockLostError(`${this.#subject} was lost: ${this.session.loss}`);
+    }
+    return this.#loss;
+  }
+
+  /** Returns why the lock is not held, or nothing if it is. */
+  whyNotHeld(time?: number): LockLostError | undefined {
+    if (this.#state === State.Running || this.#loss) return this.loss(time);
+    return new LockLostError(`${this.#subject} was released, because its work has ended`);
+  }
+
+  /** Throws unless the lock is safe for `ms` more. */
+  check(ms: number): void {
+    const time = exactNow();
+    const error = this.whyNotHeld(time);
+    if (error) throw error;
+    const left = Math.floor(this.session.deadline - time);
+    if (ms > 0 && left <= ms) {
+      throw new LockLostError(`${this.#subject} is safe for only ${left} ms more`);
+    }
+  }
+
+  /** Releases the lock after the work has ended, and calls `then` within 2 s. */
+  close(then: () => void): void {
+    // Only the work may have noticed the loss so far, and then it is not yet reported.
+    if (this.#loss) this.session.lose(this.session.loss);
+    else this.engine.events?.report("released", this.claim, this.#began);
+    this.#state = State.Closing;
+    release(this.engine, this.session, () => {
+      this.#state = State.Ended;
+      this.engine.remove(this);
+      then();
+    });
+  }
+
+  onLost(): void {
+    const loss = this.loss()!;
+    warn(loss.message);
+    this.engine.events?.report("lost", this.claim, this.#began, loss);
+    this.onLoss?.();
+  }
+
+  get #subject(): string {
+    return describe(this.claim.names);
+  }
+}
