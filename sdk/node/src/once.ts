@@ -1,11 +1,11 @@
 import { checkOptions, inRange } from "./arguments.js";
 import { checkName, type Claim, COMMON_TYPES, lockClaim } from "./claims.js";
 import type { Engine } from "./engine.js";
-import { LockBusyError, UnavailableError } from "./errors.js";
+import { LockBusyError } from "./errors.js";
+import { Marker } from "./marker.js";
 import { readLock } from "./query.js";
-import { DAY_MS, now, pauseAfter } from "./time.js";
+import { DAY_MS } from "./time.js";
 import type { Held, OnceOptions, Outcome } from "./types.js";
-import { warn } from "./warn.js";
 import { withHold } from "./work.js";
 
 /** The clients of all languages use the same marks. */
@@ -50,18 +50,6 @@ function tickText(tick: unknown): string {
   throw new TypeError(`tick must be an integer, or a non-empty string without "${SEPARATOR}"`);
 }
 
-/** It does not fail, because an error would make the caller repeat finished work. */
-async function setMark(engine: Engine, mark: Claim): Promise<void> {
-  const giveUpAt = now() + mark.ttlMs;
-  for (let failures = 1; ; failures++) {
-    try {
-      return await withHold(engine, mark, () => undefined);
-    } catch (error) {
-      if (error instanceof LockBusyError) return;
-      if (!(error instanceof UnavailableError) || now() >= giveUpAt) {
-        return warn(`a finished job has no mark, and may run again: ${String(error)}`);
-      }
-    }
-    await new Promise<void>((resolve) => engine.loop.after(pauseAfter(failures), resolve));
-  }
+function setMark(engine: Engine, mark: Claim): Promise<void> {
+  return new Promise((resolve) => engine.loop.run(() => new Marker(engine, mark, resolve).start()));
 }
