@@ -17,6 +17,7 @@ import {
   outcomeOf,
   refusal,
   text,
+  TOO_MANY_CALLS,
 } from "./replies.js";
 import type { Command, Push, Reply, ReplyError } from "./resp.js";
 import { type Owner, Session } from "./session.js";
@@ -59,6 +60,7 @@ export interface Caller {
 export class Acquire implements Call, Owner, Subscriber {
   readonly needsRenewals = true;
   readonly keepsProcessAlive = true;
+  readonly queue = "acquires";
   #state = State.Opening;
   #session: Session | undefined;
   /** The pipeline on which it has reserved a subscription, while it is Acquiring or Waiting. */
@@ -66,6 +68,8 @@ export class Acquire implements Call, Owner, Subscriber {
   /** The command whose reply is expected. */
   #command: Command | undefined;
   #waiter = "";
+  /** The session has had a place in the queue, and may have been granted the lock there. */
+  #hasQueued = false;
   #subscription = Subscription.Missing;
   #token = 0n;
   readonly #began = now();
@@ -127,8 +131,9 @@ export class Acquire implements Call, Owner, Subscriber {
     this.#change(State.Acquiring);
   }
 
-  onOpenRefused(error: ReplyError): void {
-    this.#refuse("SESSION.OPEN", error);
+  onOpenRefused(error?: ReplyError): void {
+    if (error) this.#refuse("SESSION.OPEN", error);
+    else this.drop();
   }
 
   onRenewed(): void {
@@ -147,9 +152,18 @@ export class Acquire implements Call, Owner, Subscriber {
   /** No work has started, so the acquire can begin again. */
   onLost(): void {
     this.#session?.close();
-    this.#session = undefined;
+    [this.#session, this.#hasQueued] = [undefined, false];
     this.#change(State.Opening);
     this.#retryAfter(pauseAfter(++this.#restarts), () => this.#open());
+  }
+
+  get giveUpAt(): number | undefined {
+    if (this.#hasQueued) return undefined;
+    return this.#answerUntil ?? Math.max(this.#waitUntil, now()) + ANSWER_MS;
+  }
+
+  drop(): void {
+    this.#giveUp(TOO_MANY_CALLS);
   }
 
   command(): Command {
@@ -212,6 +226,7 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   #onQueued(waiter: string, isSubscribed: boolean): void {
+    this.#hasQueued = true;
     // The wait may have ended while the request was on its way.
     if (this.#answerUntil !== undefined) return this.#change(State.Acquiring);
     if (waiter !== this.#waiter) {
@@ -277,9 +292,16 @@ export class Acquire implements Call, Owner, Subscriber {
 
   #onTimer(): void {
     if (this.#answerUntil === undefined) return this.#endWait();
-    const { opens, renewals, loop } = this.engine;
-    const problem = (this.#pipeline ?? opens).problem || renewals.problem || "no reply in time";
-    loop.afterReads(() => this.#giveUp(problem));
+    const problem = this.#whyUnanswered();
+    this.engine.loop.afterReads(() => this.#giveUp(problem));
+  }
+
+  #whyUnanswered(): string {
+    const { engine } = this;
+    const pipeline = this.#pipeline ?? engine.opens;
+    const request = this.#state === State.Opening ? this.#session : this;
+    if (request && engine.isBehindBacklog(pipeline, request)) return TOO_MANY_CALLS;
+    return pipeline.problem || engine.renewals.problem || "no reply in time";
   }
 
   #endWait(): void {

@@ -5,6 +5,7 @@ import { NodeError } from "./failures.js";
 import type { Connector, ConnectorHost } from "./link.js";
 import { Loop } from "./loop.js";
 import { Pipeline } from "./pipeline.js";
+import type { Request } from "./queues.js";
 import { warn } from "./warn.js";
 
 /** The pipelines and the running calls of a Locker. */
@@ -56,6 +57,19 @@ export class Engine implements ConnectorHost {
 
   keepsProcessAlive(): boolean {
     return this.#keepingProcessAlive > 0;
+  }
+
+  /** A Locker takes on no session that it could not keep. */
+  mayOpen(): boolean {
+    return !this.renewals.hasBacklogOfRenewals();
+  }
+
+  /** Reports whether a request is still unsent only because of the Locker's other requests. */
+  isBehindBacklog(pipeline: Pipeline, request: Request): boolean {
+    const since = pipeline.queuedAt(request);
+    if (since === undefined) return false;
+    const isHeldBack = request.queue === "opens" && !this.mayOpen();
+    return pipeline.hasWorkedSince(since) || (isHeldBack && this.renewals.hasWorkedSince(since));
   }
 
   /** Returns a pipeline for acquires that has room for another subscription. */

@@ -2,11 +2,19 @@ import type { Call } from "./call.js";
 import type { Engine } from "./engine.js";
 import { UnavailableError } from "./errors.js";
 import type { Timer } from "./loop.js";
-import type { Request } from "./pipeline.js";
-import { asError, closedError, integer, isNodeError, refusal, text } from "./replies.js";
+import type { Request } from "./queues.js";
+import {
+  asError,
+  closedError,
+  integer,
+  isNodeError,
+  refusal,
+  text,
+  TOO_MANY_CALLS,
+} from "./replies.js";
 import type { Command, Reply } from "./resp.js";
 import { onAbort } from "./signals.js";
-import { ANSWER_MS } from "./time.js";
+import { ANSWER_MS, now } from "./time.js";
 import type { Holder } from "./types.js";
 
 export interface LockState {
@@ -33,6 +41,8 @@ export async function readLock(engine: Engine, name: string, signal?: AbortSigna
 /** One request without a session, which is repeated until a node answers it. */
 export class Query implements Call, Request {
   readonly keepsProcessAlive = true;
+  readonly queue = "reads";
+  readonly giveUpAt = now() + ANSWER_MS;
   readonly #timer: Timer;
   #isBrief = true;
   #hasEnded = false;
@@ -46,9 +56,14 @@ export class Query implements Call, Request {
     engine.add(this);
     engine.opens.submit(this);
     this.#timer = engine.loop.after(ANSWER_MS, () => {
-      const message = `cannot read "${name}": ${engine.opens.problem || "no reply in time"}`;
-      engine.loop.afterReads(() => this.fail(new UnavailableError(message)));
+      const isBehind = engine.isBehindBacklog(engine.opens, this);
+      const problem = isBehind ? TOO_MANY_CALLS : engine.opens.problem || "no reply in time";
+      engine.loop.afterReads(() => this.#giveUp(problem));
     });
+  }
+
+  drop(): void {
+    this.#giveUp(TOO_MANY_CALLS);
   }
 
   command(): Command {
@@ -85,6 +100,10 @@ export class Query implements Call, Request {
 
   onLockerClosed(): void {
     this.fail(closedError());
+  }
+
+  #giveUp(problem: string): void {
+    this.fail(new UnavailableError(`cannot read "${this.name}": ${problem}`));
   }
 
   #end(): void {

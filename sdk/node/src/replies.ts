@@ -7,6 +7,9 @@ import {
 } from "./errors.js";
 import { type Push, type Reply, ReplyError } from "./resp.js";
 
+export const TOO_MANY_CALLS =
+  "this Locker has too many calls; make fewer calls at once, or wait longer";
+
 export const LIMIT_CODES = ["QUOTA", "LIMIT", "OOM"];
 
 /** Reports an error that another node or a new login may not give. */
