@@ -63,6 +63,7 @@ export class Acquire implements Call, Owner, Subscriber {
   readonly queue = "acquires";
   #state = State.Opening;
   #session: Session | undefined;
+  #hasSpare = false;
   /** The pipeline on which it has reserved a subscription, while it is Acquiring or Waiting. */
   #pipeline: Pipeline | undefined;
   /** The command whose reply is expected. */
@@ -90,13 +91,16 @@ export class Acquire implements Call, Owner, Subscriber {
     this.#timer = new Timer(engine.loop, () => this.#onTimer());
   }
 
-  start(): void {
+  /** `spare` is a session that was opened ahead. A closed Locker has none. */
+  start(spare?: Session): void {
     if (this.engine.isClosed) this.onLockerClosed();
     if (this.#state !== State.Opening) return;
     this.engine.add(this);
     if (this.claim.waitMs > 0) this.#timer.set(this.#waitUntil);
     else this.#endWait();
-    this.#open();
+    if (!spare) return this.#open();
+    [spare.owner, this.#session, this.#hasSpare] = [this, spare, true];
+    if (spare.id) this.onOpened();
   }
 
   /** Ends the acquire for a reason of the caller. */
@@ -132,7 +136,9 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   onOpenRefused(error?: ReplyError): void {
-    if (error) this.#refuse("SESSION.OPEN", error);
+    // A quota may have refused the spare only because the session before it was still open.
+    if (this.#hasSpare) this.#open();
+    else if (error) this.#refuse("SESSION.OPEN", error);
     else this.drop();
   }
 
@@ -210,6 +216,7 @@ export class Acquire implements Call, Owner, Subscriber {
 
   #open(): void {
     this.#session = new Session(this.engine, this, this.claim.ttlMs);
+    this.#hasSpare = false;
   }
 
   /** Leaves the request of the former state, and submits that of the new one. */

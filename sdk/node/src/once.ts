@@ -4,6 +4,7 @@ import type { Engine } from "./engine.js";
 import { LockBusyError } from "./errors.js";
 import { Marker } from "./marker.js";
 import { readLock } from "./query.js";
+import type { Spares } from "./spares.js";
 import { DAY_MS } from "./time.js";
 import type { Held, OnceOptions, Outcome } from "./types.js";
 import { withHold } from "./work.js";
@@ -15,6 +16,7 @@ const TYPES = { ...COMMON_TYPES, keepMs: "number" };
 /** Runs the work under the job's lock unless its tick has a mark, and then sets the mark. */
 export async function once(
   engine: Engine,
+  spares: Spares,
   name: string,
   tick: unknown,
   options: OnceOptions,
@@ -31,7 +33,7 @@ export async function once(
   if (await isMarked()) return "already-done";
   let hasLock = false;
   try {
-    return await withHold(engine, job, async (context) => {
+    return await withHold(engine, spares, job, async (context) => {
       hasLock = true;
       if (await isMarked()) return "already-done";
       await context.run(work);

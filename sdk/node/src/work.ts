@@ -5,21 +5,25 @@ import type { Claim } from "./claims.js";
 import type { Engine } from "./engine.js";
 import type { Loop } from "./loop.js";
 import { onAbort, updateOnRead } from "./signals.js";
+import type { Spares } from "./spares.js";
 import type { Held } from "./types.js";
 
 /** Acquires a claim, calls `body`, and releases the claim when the body has settled. */
 export async function withHold<T>(
   engine: Engine,
+  spares: Spares,
   claim: Claim,
   body: (context: WorkContext) => Promise<T> | T,
 ): Promise<T> {
-  const { signal } = claim;
+  const { signal, ttlMs } = claim;
   signal?.throwIfAborted();
   const { loop } = engine;
   const granted = Promise.withResolvers<Block>();
   const acquire = new Acquire(engine, claim, granted);
+  const spare = spares.take(ttlMs);
+  const isFrequent = spare !== undefined || spares.followsBlock(ttlMs);
+  loop.run(() => acquire.start(spare));
   const stopListening = onAbort(signal, (reason) => loop.run(() => acquire.cancel(reason)));
-  loop.run(() => acquire.start());
   let block: Block;
   try {
     block = await granted.promise;
@@ -31,7 +35,10 @@ export async function withHold<T>(
     return await body(context);
   } finally {
     await new Promise<void>((resolve) => {
-      loop.run(() => block.close(resolve));
+      loop.run(() => {
+        block.close(resolve);
+        if (!block.loss()) spares.onBlockEnded(ttlMs, isFrequent);
+      });
       context.end();
     });
   }

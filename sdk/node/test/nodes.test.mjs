@@ -177,6 +177,16 @@ describe("nodes", { concurrency: 3 }, () => {
     assert.equal(await run(node, program), "done\n");
   });
 
+  test("a process closes its spare sessions before it exits", async (t) => {
+    const node = await FakeNode.start(t);
+    const program = `
+      const cycle = () => locker.withLock("a", { waitMs: Infinity }, () => {});
+      cycle().then(cycle).then(cycle)`;
+    await run(node, program);
+    assert.equal(node.sessions, 4);
+    assert.equal(node.received("SESSION.CLOSE").length, 4);
+  });
+
   test("a hold keeps its process alive", async (t) => {
     const node = await FakeNode.start(t, { "SESSION.RENEW": () => new Error("NOSESSION ended") });
     const program = `
@@ -195,7 +205,8 @@ describe("nodes", { concurrency: 3 }, () => {
         if (globalThis.block) setImmediate(block);
         globalThis.block = false;
       };
-      const cycle = () => locker.withLock("a", { waitMs: Infinity }, () => {});
+      let ttlMs = 30_000; // another one each time, so that no spare is opened
+      const cycle = () => locker.withLock("a", { waitMs: Infinity, ttlMs: ttlMs++ }, () => {});
       cycle().then(() => (globalThis.block = true)).then(cycle)`;
     await run(node, program);
     assert.equal(node.received("SESSION.OPEN").length, 2);
@@ -218,6 +229,7 @@ test("each address of a host name is tried, and one that has failed is tried las
   node.disconnect();
   await cycle(locker);
   assert.deepEqual([...new Set(hosts())], ["127.0.0.1"]);
+  await locker.close(); // its spare would otherwise connect during a later test
 });
 
 test("a lookup that hangs delays no known address", async (t) => {
@@ -235,6 +247,7 @@ test("a lookup that hangs delays no known address", async (t) => {
   node.answers["LOCK.ACQUIRE"] = inTurn(...Array(3).fill(new Error("LOADING no leader")));
   await cycle(locker);
   assert.equal(hosts.length, 5);
+  await locker.close();
 });
 
 test("a minified bundle tells refusals from failures, also under fake timers", async (t) => {
