@@ -1,7 +1,7 @@
 import { checkOptions, inRange } from "./arguments.js";
 import type { Command } from "./resp.js";
 import { DAY_MS } from "./time.js";
-import type { LockOptions, PermitOptions } from "./types.js";
+import type { LockOptions, PermitOptions, WeightedPermitOptions } from "./types.js";
 
 const DEFAULT_TTL_MS = 30_000;
 const MAX_NAME_BYTES = 4096;
@@ -18,8 +18,8 @@ export const COMMON_TYPES = {
   meta: "string",
   signal: "object",
 };
-const PERMIT_TYPES = { ...COMMON_TYPES, atLeastMs: "number" };
-const LOCK_TYPES = { ...PERMIT_TYPES, shared: "boolean" };
+const PERMIT_TYPES = { ...COMMON_TYPES, atLeastMs: "number", weight: "number" };
+const LOCK_TYPES = { ...COMMON_TYPES, atLeastMs: "number", shared: "boolean" };
 
 /** What to acquire. Its functions throw a TypeError or a RangeError for a bad argument. */
 export interface Claim {
@@ -46,12 +46,19 @@ export function lockClaim(given: string | readonly string[], options: LockOption
   return claim(names, ["LOCK.MACQUIRE", names.length, ...names], options);
 }
 
-export function permitClaim(name: string, limit: number, options: PermitOptions): Claim {
+export function permitClaim(name: string, limit: number, options: WeightedPermitOptions): Claim {
   checkOptions(options, PERMIT_TYPES);
-  if (!Number.isInteger(inRange("limit", limit, 1, MAX_PERMITS))) {
-    throw new RangeError("limit must be an integer");
+  checkCount("limit", limit, MAX_PERMITS);
+  const { weight = 1 } = options;
+  checkCount("weight", weight, limit);
+  const permits = weight > 1 ? ["PERMITS", weight] : [];
+  return claim([checkName(name)], ["SEMAPHORE.ACQUIRE", name, limit, ...permits], options);
+}
+
+function checkCount(name: string, value: number, max: number): void {
+  if (!Number.isInteger(inRange(name, value, 1, max))) {
+    throw new RangeError(`${name} must be an integer`);
   }
-  return claim([checkName(name)], ["SEMAPHORE.ACQUIRE", name, limit], options);
 }
 
 export function checkName(name: unknown, what = "name"): string {

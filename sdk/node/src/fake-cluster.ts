@@ -20,8 +20,9 @@ interface Entry {
   client: string;
   names: string[];
   mode: "exclusive" | "shared" | "semaphore";
-  /** How many entries can hold a name together. */
+  /** The most that the weights of a name's holders can add up to. */
   limit: number;
+  weight: number;
   /** META, MAXHOLD, ATLEAST and the other options that have a value. */
   options: Map<unknown, string | number | undefined>;
   grant?: Reply;
@@ -29,6 +30,13 @@ interface Entry {
   keptUntil?: number;
   hasEnded?: boolean;
   timer?: Timer;
+}
+
+interface FakeLock {
+  holders: Set<Entry>;
+  /** The sum of the holders' weights. */
+  used: number;
+  queue: Set<Entry>;
 }
 
 interface FakeSession {
@@ -46,7 +54,7 @@ export class FakeCluster {
   #isAvailable = true;
   readonly #connected = new Set<LinkUser>();
   readonly #sessions = new Map<string, FakeSession>();
-  readonly #locks = new Map<string, { holders: Set<Entry>; queue: Set<Entry> }>();
+  readonly #locks = new Map<string, FakeLock>();
   #lastId = 0;
   #lastToken = 0;
 
@@ -57,7 +65,15 @@ export class FakeCluster {
   take(name: string): void {
     if (this.#locks.has(name)) throw new Error(`"${name}" is in use`);
     const options = new Map<unknown, string>();
-    this.#grant({ id: "", client: "other", names: [name], mode: "exclusive", limit: 1, options });
+    this.#grant({
+      id: "",
+      client: "other",
+      names: [name],
+      mode: "exclusive",
+      limit: 1,
+      weight: 1,
+      options,
+    });
   }
 
   release(name: string): void {
@@ -167,7 +183,8 @@ export class FakeCluster {
     const id = String(options.get("SESSION"));
     const session = this.#sessions.get(id);
     if (!session) return new ReplyError("NOSESSION the session has ended");
-    const entry = (session.entry ??= { id, client: session.client, names, mode, limit, options });
+    const [{ client }, weight] = [session, Number(options.get("PERMITS") ?? 1)];
+    const entry = (session.entry ??= { id, client, names, mode, limit, weight, options });
     if (entry.hasEnded) return new ReplyError("NOTHELD the hold has ended");
     if (names.some((name) => this.#conflicts(name, entry))) {
       return new ReplyError("CONFLICT the name is in use with another mode or limit");
@@ -179,14 +196,15 @@ export class FakeCluster {
       for (const name of names) this.#lock(name).queue.add(entry);
       return fields({ queued: 1, waiter: id });
     }
-    const details = JSON.stringify({ name, client: this.#holder(name)?.client });
+    const holder = this.#holder(name);
+    const details = JSON.stringify({ name, session: holder?.id, client: holder?.client });
     this.#remove(entry);
     return new ReplyError(`HELD ${details}`);
   }
 
-  #lock(name: string) {
+  #lock(name: string): FakeLock {
     let lock = this.#locks.get(name);
-    if (!lock) this.#locks.set(name, (lock = { holders: new Set(), queue: new Set() }));
+    if (!lock) this.#locks.set(name, (lock = { holders: new Set(), used: 0, queue: new Set() }));
     return lock;
   }
 
@@ -202,7 +220,7 @@ export class FakeCluster {
       const lock = this.#locks.get(name);
       if (!lock) return false;
       const [[holder = entry], [next = entry]] = [lock.holders, lock.queue];
-      return next !== entry || holder.mode !== entry.mode || lock.holders.size >= entry.limit;
+      return next !== entry || holder.mode !== entry.mode || lock.used + entry.weight > entry.limit;
     });
   }
 
@@ -210,8 +228,10 @@ export class FakeCluster {
     const reader = entry.mode === "shared" ? this.#holder(entry.names[0]!) : undefined;
     entry.token = reader?.token ?? ++this.#lastToken;
     for (const name of entry.names) {
-      this.#lock(name).queue.delete(entry);
-      this.#lock(name).holders.add(entry);
+      const lock = this.#lock(name);
+      lock.queue.delete(entry);
+      lock.holders.add(entry);
+      lock.used += entry.weight;
     }
     const [time, maxHoldMs] = [now(), Number(entry.options.get("MAXHOLD") ?? 0)];
     if (maxHoldMs) entry.timer = this.engine.loop.after(maxHoldMs, () => this.#end(entry));
@@ -234,10 +254,10 @@ export class FakeCluster {
     entry.hasEnded = true;
     entry.timer?.stop();
     for (const name of entry.names) {
-      const { holders, queue } = this.#lock(name);
-      holders.delete(entry);
-      queue.delete(entry);
-      if (holders.size + queue.size === 0) this.#locks.delete(name);
+      const lock = this.#lock(name);
+      if (lock.holders.delete(entry)) lock.used -= entry.weight;
+      lock.queue.delete(entry);
+      if (lock.holders.size + lock.queue.size === 0) this.#locks.delete(name);
     }
     this.#handOver(entry.names);
   }

@@ -17,4 +17,5 @@ export type {
   OnceOptions,
   Outcome,
   PermitOptions,
+  WeightedPermitOptions,
 } from "./types.js";

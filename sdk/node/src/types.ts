@@ -72,6 +72,12 @@ export interface PermitOptions {
   signal?: AbortSignal | undefined;
 }
 
+/** How to take several permits of a semaphore together. */
+export interface WeightedPermitOptions extends PermitOptions {
+  /** How many permits to take, from 1, which is the default, to the limit. */
+  weight?: number | undefined;
+}
+
 /** How to take a lock. */
 export interface LockOptions extends PermitOptions {
   /** Shares the lock with other holders that set this option. */

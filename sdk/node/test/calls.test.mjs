@@ -30,6 +30,15 @@ test("names are sent once each, in the order of their bytes", async (t) => {
   assert.deepEqual(node.received("LOCK.ACQUIRE")[0].slice(0, 4), ["a", "SHARED", "META", "m"]);
 });
 
+test("a weight is sent only above 1", async (t) => {
+  const [node, locker] = await start(t);
+  for (const weight of [1, 3]) await locker.withPermit("a", 3, { waitMs: 0, weight }, nothing);
+  const sent = node
+    .received("SEMAPHORE.ACQUIRE")
+    .map((args) => args.join(" ").split(" SESSION")[0]);
+  assert.deepEqual(sent, ["a 3", "a 3 PERMITS 3"]);
+});
+
 test("an error abbreviates 1,000 names, and names the permission", async (t) => {
   const refusal = () => new Error("NOPERM No permissions to access a key");
   const [, locker] = await start(t, { "LOCK.MACQUIRE": refusal, "LOCK.INFO": refusal });

@@ -74,6 +74,22 @@ test("shared locks and permits have their limits", async (t) => {
   assert.deepEqual(await permit(({ names }) => names), ["a"]);
 });
 
+test("a permit takes its weight, and lighter ones wait behind it", async (t) => {
+  const { locker } = start(t);
+  const permit = (weight, options, work) => locker.withPermit("a", 5, { ...options, weight }, work);
+  const order = [];
+  const waits = await permit(3, NOW, async () => {
+    await permit(2, NOW, () => assert.rejects(permit(1, NOW, assert.fail), LockBusyError));
+    await assert.rejects(permit(3, NOW, assert.fail), LockBusyError);
+    const waits = [5, 1].map((weight) => permit(weight, FOREVER, () => order.push(weight)));
+    await assert.rejects(permit(1, { waitMs: 20 }, assert.fail), LockBusyError);
+    assert.deepEqual(order, []);
+    return waits;
+  });
+  await Promise.all(waits);
+  assert.deepEqual(order, [5, 1]);
+});
+
 test("a loss reaches the signal, the waits, the hook and the caller", async (t) => {
   const { locker, events } = start(t);
   const held = locker.withLock(["a", "b"], NOW, async ({ signal, waitLost }) => {

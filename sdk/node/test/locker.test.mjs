@@ -92,6 +92,11 @@ test("bad arguments are refused before anything is sent", async (t) => {
   await assert.rejects(locker.withPermit("a", 65_536, { waitMs: 0 }, nothing), RangeError);
   await assert.rejects(locker.withPermit("a", 1.5, { waitMs: 0 }, nothing), RangeError);
   await assert.rejects(locker.withPermit("a", 1, { waitMs: 0, shared: true }, nothing), TypeError);
+  for (const weight of [0, 4, 1.5, NaN]) {
+    await assert.rejects(locker.withPermit("a", 3, { waitMs: 0, weight }, nothing), RangeError);
+  }
+  await assert.rejects(locker.withPermit("a", 3, { waitMs: 0, weight: "2" }, nothing), TypeError);
+  await assert.rejects(locker.withLock("a", { waitMs: 0, weight: 1 }, nothing), TypeError);
   for (const names of [[], [""], ["a", 1], new Set("a"), Array.from(Array(1001).keys(), String)]) {
     await assert.rejects(locker.withLock(names, { waitMs: 0 }, nothing), /TypeError|RangeError/);
   }

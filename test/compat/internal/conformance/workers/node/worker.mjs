@@ -81,6 +81,7 @@ async function hold(command) {
     maxHoldMs: optional(command.max_hold_ms),
     keepMs: optional(command.keep_ms),
     meta: command.meta,
+    weight: optional(command.weight),
   };
   if (command.shared) options.shared = true;
   if (command.cancel_after_us) {
