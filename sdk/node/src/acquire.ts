@@ -260,7 +260,7 @@ export class Acquire implements Call, Owner, Subscriber {
     const { code, text } = error;
     const isWaiting = this.#state === State.Waiting;
     if (code === "HELD") {
-      this.fail(busyError(this.claim.names, text));
+      this.fail(busyError(this.claim.names, text, this.engine.ownIds));
     } else if (["NOSESSION", "CANCELLED", "NOTHELD"].includes(code)) {
       // The session may keep a loss, which its next renewal would blame on the next grant.
       this.#session?.lose(text);

@@ -14,6 +14,8 @@ export class Engine implements ConnectorHost {
   readonly renewals: Pipeline;
   /** The first pipeline for acquires, which also carries all opens and reads. */
   readonly opens: Pipeline;
+  /** The IDs by which the cluster names the holders of this Locker. */
+  readonly ownIds = new Set<string>();
   isClosed = false;
   readonly #connector: Connector;
   readonly #pipelines: Pipeline[];

@@ -66,7 +66,12 @@ export function describe(names: readonly string[]): string {
   return `the lock on "${names.slice(0, 3).join('", "')}"${more}`;
 }
 
-export function busyError(names: readonly string[], reply: string): LockBusyError {
+export function busyError(
+  names: readonly string[],
+  reply: string,
+  ownIds: ReadonlySet<string>,
+): LockBusyError {
+  let state = "busy";
   let holder: string | undefined;
   try {
     // The name and the owner come before the details, and may look like their start. In JSON, a
@@ -74,10 +79,14 @@ export function busyError(names: readonly string[], reply: string): LockBusyErro
     const json = reply.slice(reply.lastIndexOf(' {"name":'));
     const details = JSON.parse(json) as Partial<Record<string, string>>;
     holder = details.client || details.holder || undefined;
+    if (details.session && ownIds.has(details.session)) {
+      state = "held by another call of this Locker, and locks are not reentrant";
+    } else if (holder) {
+      state = `held by ${holder}`;
+    }
     if (names.length > 1 && details.name) names = [details.name];
   } catch {
     // The lock is busy even if the details are missing.
   }
-  const state = holder ? `held by ${holder}` : "busy";
   return new LockBusyError(`${describe(names)} is ${state}`, holder);
 }

@@ -53,6 +53,17 @@ test("waits are served in their order, with rising tokens", async (t) => {
   assert.equal(await locker.holder("b"), undefined);
 });
 
+test("a busy error says when the same Locker has the lock", async (t) => {
+  const { locker } = start(t);
+  await locker.withLock("a", NOW, async () => {
+    const { client } = await locker.holder("a");
+    const busy = { holder: client, message: /another call of this Locker.*not reentrant/ };
+    await assert.rejects(locker.withLock("a", NOW, assert.fail), busy);
+    await assert.rejects(locker.withLock(["a", "b"], { waitMs: 10 }, assert.fail), busy);
+    assert.equal(await locker.once("a", 1, {}, assert.fail), "running-elsewhere");
+  });
+});
+
 test("reserved names are refused, as by a node", async () => {
   const locker = new FakeLocker();
   await assert.rejects(locker.withLock(["a", "coordd:a"], NOW, nothing), MisconfiguredError);
