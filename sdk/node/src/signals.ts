@@ -2,7 +2,7 @@ const listeners = new WeakMap<AbortSignal, Set<(reason: unknown) => void>>();
 
 /**
  * Calls `listener` when `signal` aborts, or at once if it has, and returns a function that removes
- * it. A signal gets one event listener, because Node.js warns if it has more than ten.
+ * it. A signal gets one event listener, because adding and removing thousands takes seconds.
  */
 export function onAbort(signal: AbortSignal | undefined, listener: (reason: unknown) => void) {
   if (signal?.aborted) listener(signal.reason);
@@ -18,8 +18,17 @@ export function onAbort(signal: AbortSignal | undefined, listener: (reason: unkn
 
 /** Makes each look at `signal` call `update` first, so that the answer does not await a timer. */
 export function updateOnRead(signal: AbortSignal, update: () => unknown): void {
+  let isUpdating = false;
   const read = (name: string): unknown => {
-    update();
+    // The update may abort the signal, and Deno's abort reads it.
+    if (!isUpdating) {
+      isUpdating = true;
+      try {
+        update();
+      } finally {
+        isUpdating = false;
+      }
+    }
     return Reflect.get(AbortSignal.prototype, name, signal);
   };
   const throwIfAborted = () => {

@@ -116,6 +116,22 @@ test("a loss reaches the signal, the waits, the hook and the caller", async (t) 
   assert.deepEqual(events, ["granted a,b", "lost a,b LockLostError"]);
 });
 
+test("the signal aborts in a runtime whose abort reads it, as Deno's does", async (t) => {
+  const { locker } = start(t);
+  const { abort } = AbortController.prototype;
+  t.mock.method(AbortController.prototype, "abort", function (reason) {
+    if (!this.signal.aborted) abort.call(this, reason);
+  });
+  assert.ok((await locker.withLock("a", NOW, ({ signal }) => signal)).aborted);
+  const reasons = [];
+  const held = locker.withLock("a", NOW, ({ signal }) => {
+    signal.addEventListener("abort", () => reasons.push(signal.reason.name));
+    locker.lose("a");
+  });
+  await assert.rejects(held, LockLostError);
+  assert.deepEqual(reasons, ["LockLostError"]);
+});
+
 test("the end of the work ends a wait for a loss", async (t) => {
   const { locker, events } = start(t);
   const [waited, held] = await locker.withLock("a", NOW, (held) => [held.waitLost(), held]);
