@@ -218,6 +218,8 @@ func TestAKilledSession(t *testing.T) {
 		var lost *LostError
 		if !errors.As(context.Cause(held.Context()), &lost) || lost.Reason != LossKilled || lost.Why != "it was stuck" || lost.Session != session.ID() {
 			t.Errorf("cause %v", context.Cause(held.Context()))
+		} else if !lost.Reserved {
+			t.Error("the loss does not say that the lock is reserved until the deadline")
 		}
 		if states := slices.Collect(held.States(t.Context())); !slices.Equal(states, []State{StateLost}) {
 			t.Errorf("states %v", states)

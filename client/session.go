@@ -177,7 +177,8 @@ func (s *Session) lostByAnswer(err error) error {
 	lost := &LostError{Session: s.id, Reason: LossSessionEnded, cause: err}
 	lost.Why = detailsOf(err).Killed
 	if lost.Why != "" {
-		lost.Reason = LossKilled
+		// The cluster gives this detail only while the session waits for its deadline.
+		lost.Reason, lost.Reserved = LossKilled, true
 	}
 	return lost
 }

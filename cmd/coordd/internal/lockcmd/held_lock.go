@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/client"
@@ -18,7 +17,7 @@ type heldLock struct {
 	held    *client.Held
 	session *client.Session
 	cluster *client.Client
-	certain atomic.Int64 // until when the lock was known to be held, on the boot clock
+	certain underlock.Deadline
 }
 
 func (l *heldLock) hold(held *client.Held) {
@@ -29,16 +28,10 @@ func (l *heldLock) hold(held *client.Held) {
 // Left implements underlock.Lock. After a loss that the cluster told, nobody else is granted the lock before the deadline that was known then, unless the operator
 // wanted it so.
 func (l *heldLock) Left() time.Duration {
-	now := underlock.BootClock()
-	if remaining := l.held.Remaining(); remaining > 0 {
-		l.certain.Store(int64(now + remaining))
-		return remaining
-	}
-	lost, ok := errors.AsType[*client.LostError](context.Cause(l.held.Context()))
-	if !ok || !lost.Reserved {
-		return 0
-	}
-	return max(0, time.Duration(l.certain.Load())-now)
+	return l.certain.Left(l.held.Remaining, func() bool {
+		lost, ok := errors.AsType[*client.LostError](context.Cause(l.held.Context()))
+		return ok && lost.Reserved
+	})
 }
 
 // Lost implements underlock.Lock.

@@ -1,6 +1,7 @@
 package poolwork
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type Member struct {
 	session *client.Session // the first one; a Member does not outlive it
 	stderr  io.Writer
 	overdue overdueReporter
+	certain underlock.Deadline
 
 	input, output               *os.File // our ends of the command's streams
 	commandInput, commandOutput *os.File
@@ -92,6 +94,7 @@ func (m *Member) watch() {
 	<-m.session.Context().Done()
 	if cause := context.Cause(m.session.Context()); errors.Is(cause, client.ErrLost) {
 		m.lose(cause)
+		m.beginClose() // the command may have a grace period, in which it must get no partitions
 		return
 	}
 	<-m.worker.Done() // it has closed the session, so its handler has returned from everything
@@ -110,7 +113,18 @@ func (m *Member) watch() {
 func (m *Member) finish() { m.finished.Store(true) }
 
 // Left implements underlock.Lock.
-func (m *Member) Left() time.Duration {
+func (m *Member) Left() time.Duration { return m.certain.Left(m.remaining, m.isReserved) }
+
+// isReserved reports whether the membership was lost, but keeps its partitions until its deadline.
+func (m *Member) isReserved() bool {
+	// The session ends a moment before watch notices it.
+	cause := cmp.Or(context.Cause(m.lost), context.Cause(m.session.Context()))
+	lost, ok := errors.AsType[*client.LostError](cause)
+	return ok && lost.Reserved
+}
+
+// remaining returns how long the membership certainly lasts, or 0 after its loss.
+func (m *Member) remaining() time.Duration {
 	remaining := m.session.Remaining()
 	switch {
 	case m.lost.Err() != nil:
@@ -129,13 +143,18 @@ func (m *Member) Lost() context.Context { return m.lost }
 // are reserved for the worker's Grace.
 func (m *Member) Release(ctx context.Context) error {
 	m.lose(client.ErrClosed)
-	// Close first, or the handler's return would let the worker join again.
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	_ = m.worker.Close(ended)
+	m.beginClose() // first, or the handler's return would let the worker join again
 	close(m.gone)
 	m.closePipes()
 	return errors.Join(m.worker.Close(ctx), m.cluster.Close())
+}
+
+// beginClose keeps the worker from joining again. Its session is closed only when the command has
+// released its partitions or is gone.
+func (m *Member) beginClose() {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = m.worker.Close(ended)
 }
 
 func (m *Member) closePipes() {

@@ -2,6 +2,7 @@ package underlock
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,6 +17,26 @@ type Lock interface {
 
 	// Release gives the lock back, or acknowledges its loss. It is called when the family is gone.
 	Release(ctx context.Context) error
+}
+
+// Deadline remembers until when a lock was known to be held, to implement Lock.Left after a loss.
+// The zero value is ready for use, and is safe for concurrent use.
+type Deadline struct {
+	at atomic.Int64 // on the boot clock
+}
+
+// Left returns the time that remaining reports while that is positive. Afterwards it returns the
+// rest of the last such time if reserved reports that the cluster still honours it, and otherwise 0.
+func (d *Deadline) Left(remaining func() time.Duration, reserved func() bool) time.Duration {
+	now := BootClock() // read first, so that a pause cannot extend the deadline
+	if left := remaining(); left > 0 {
+		d.at.Store(int64(now + left))
+		return left
+	}
+	if !reserved() {
+		return 0
+	}
+	return max(0, time.Duration(d.at.Load())-BootClock())
 }
 
 // Outliving is a Lock that another process may go on with when this one is ended from outside.
