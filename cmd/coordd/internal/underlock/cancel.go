@@ -13,7 +13,7 @@ import (
 // cancellation is the state of a job after a forwarded SIGTERM, or after its command has died of a
 // SIGTERM that may be a runner's. A shell exits at once on that signal, while the tool that it
 // started may need time to save its state. Many tools abort on a second SIGTERM, so the keeper
-// sends none during the wait unless the lock is lost. Times are on the boot clock.
+// sends no process another unless the lock is lost. Times are on the boot clock.
 type cancellation struct {
 	signalledAt time.Duration
 	killAt      time.Duration // end of the wait for the remaining processes; 0 before that wait
@@ -45,7 +45,7 @@ var (
 	errSignalledAgain = errors.New("received another signal")
 )
 
-// forwardSignal sends a signal from the front to all of the command's processes, unless they have
+// forwardSignal sends a signal from the front to the command's processes, unless they have
 // received the same request already.
 //
 // A runner that signals each process also signals the keeper and the front, which may be before the
@@ -67,12 +67,11 @@ func (w *watch) forwardSignal(signal syscall.Signal) {
 		return
 	}
 	if c != nil && w.exited && w.ending == nil && endsWaiting(signal) {
+		w.deliver(signal)
 		w.end(errSignalledAgain, now, calm)
-		if c.external && signal == syscall.SIGTERM {
-			return // end has sent it
-		}
+		return
 	}
-	w.send(signal)
+	w.deliver(signal)
 }
 
 // forwardDelayed sends the SIGTERM that forwardSignal has delayed, once the command is known not to
@@ -83,7 +82,7 @@ func (w *watch) forwardDelayed(now time.Duration) {
 	}
 	if w.exited || now >= w.forwardAt+maxDyingTime || !isDying(w.command) {
 		w.forwardAt, w.cancelled = 0, &cancellation{signalledAt: now}
-		w.send(syscall.SIGTERM)
+		w.deliver(syscall.SIGTERM)
 	}
 }
 
@@ -126,6 +125,11 @@ func (w *watch) awaitRemaining(now time.Duration) error {
 	if !c.waitHasBegun() {
 		c.killAt = now + limit
 		w.send(syscall.SIGCONT) // a stopped process cannot handle its SIGTERM
+	}
+	if now >= c.killAt && w.terminateRemainingSteps() {
+		c.killAt = now + limit
+		fmt.Fprintf(w.stderr, "coordd: sent SIGTERM to the remaining processes in other sessions, "+
+			"which may not have received it; waiting up to %v more\n", limit)
 	}
 	if now >= c.killAt {
 		return errStopTimeout

@@ -88,9 +88,13 @@ func exitStatus(status syscall.WaitStatus) int {
 	return status.ExitStatus()
 }
 
-// endedBySignal reports whether a process died of a signal. A shell or su reports that of its child
-// as an exit code, which counts for the signals that stop a job.
+// timedOutCode is the exit code of timeout(1) after it has signalled its command.
+const timedOutCode = 124
+
+// endedBySignal reports whether a process died of a signal. A shell, su or timeout reports that of
+// its child as an exit code, which counts for the signals that stop a job.
 func endedBySignal(status syscall.WaitStatus) bool {
 	reported := syscall.Signal(status.ExitStatus() - 128)
-	return status.Signaled() || endsWaiting(reported) || reported == syscall.SIGKILL
+	return status.Signaled() || endsWaiting(reported) || reported == syscall.SIGKILL ||
+		status.ExitStatus() == timedOutCode
 }

@@ -20,5 +20,10 @@ func (f family) members() ([]member, error) { return nil, errNoList }
 
 func (m member) signal(syscall.Signal) error { return nil }
 
+func (m member) isAlive() bool { return false }
+
+// classifySessions does nothing, because other sessions cannot be found.
+func (f *family) classifySessions() {}
+
 // isDying returns false, because only Linux tells that a process is about to end.
 func isDying(int) bool { return false }

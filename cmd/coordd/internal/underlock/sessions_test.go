@@ -51,6 +51,7 @@ func TestS31_OtherSessionsAreGoneBeforeTheLockPassesOn(t *testing.T) {
 		"keeper crashes":    {event: keeper(syscall.SIGABRT)},
 		"keeper is stopped": {event: keeper(syscall.SIGSTOP)},
 		"command is killed": {last: "kill -KILL $$", event: finish},
+		"step times out":    {last: "timeout 0.01 sleep 600; exit $?", event: finish},
 		"step is killed":    {last: "sh -c 'kill -KILL $$'; exit $?", event: finish},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -80,7 +81,9 @@ func TestCancellationReachesOtherSessionsOnce(t *testing.T) {
 
 func TestCommandThatEndsByItselfMayLeaveADaemon(t *testing.T) {
 	t.Parallel()
-	for last, want := range map[string]int{"exit 0": 0, "exit 255": 255, "sleep 600 & exit 0": 0} {
+	for last, want := range map[string]int{
+		"exit 0": 0, "exit 123": 123, "exit 125": 125, "exit 255": 255, "sleep 600 & exit 0": 0,
+	} {
 		j := startWithSession(t, "", "", last)
 		j.do(finishFile)
 		if code := j.wait(); code != want || j.moment(releasedFile) == 0 {
