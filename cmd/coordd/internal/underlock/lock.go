@@ -26,7 +26,7 @@ type Deadline struct {
 }
 
 // Left returns the time that remaining reports while that is positive. Afterwards it returns the
-// rest of the last such time if reserved reports that the cluster still honours it, and otherwise 0.
+// rest of the last such time if reserved reports that the cluster still honours it, or else 0.
 func (d *Deadline) Left(remaining func() time.Duration, reserved func() bool) time.Duration {
 	now := BootClock() // read first, so that a pause cannot extend the deadline
 	if left := remaining(); left > 0 {

@@ -34,7 +34,7 @@ func (w *watch) classifySessions() {
 }
 
 // deliver sends a signal that was meant for the job. While the command runs, steps get it only from
-// their parents, because a wrapper such as dumb-init passes it on, and many tools abort on a second.
+// their parents, because wrappers such as dumb-init pass it on, and many tools abort on a second.
 func (w *watch) deliver(signal syscall.Signal) {
 	switch {
 	case signal != syscall.SIGTERM:
