@@ -18,6 +18,7 @@ from pathlib import Path
 
 import pytest
 
+import coordd
 from coordd import _time
 from coordd._locker import BaseLocker
 
@@ -52,11 +53,18 @@ def eventually(condition: Callable[[], object]) -> None:
         time.sleep(0.002)
 
 
+def run(*lines: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    environment["PYTHONPATH"] = str(Path(coordd.__file__).parents[1])
+    command = [sys.executable, "-B", "-W", "ignore", "-c", "\n".join(lines)]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
+
+
 @contextmanager
 def stalled(locker: BaseLocker) -> Iterator[None]:
     """Keeps the engine from running what is posted meanwhile."""
-    resumed = threading.Event()
-    locker._engine().loop.post(resumed.wait)
+    is_stalled, resumed = threading.Event(), threading.Event()
+    locker._engine().loop.post(lambda: (is_stalled.set(), resumed.wait()))
+    assert is_stalled.wait(20)
     try:
         yield
     finally:

@@ -262,7 +262,8 @@ class Interrupt(BaseException):
     pass
 
 
-def test_interrupt_at_any_line_leaves_no_session(node: FakeNode) -> None:
+@pytest.mark.parametrize("has_spare", [False, True])
+def test_interrupt_at_any_line_leaves_no_session(node: FakeNode, has_spare: bool) -> None:
     locker = Locker(node.address)
 
     def is_interrupted(step: int) -> bool:
@@ -288,10 +289,12 @@ def test_interrupt_at_any_line_leaves_no_session(node: FakeNode) -> None:
 
     step = 0
     while is_interrupted(step):
-        with locker.lock("b", wait=30):  # its open follows that of the interrupted acquire
-            pass
-        eventually(lambda: not node.sessions)
+        for _ in range(2):  # their requests follow those of the interrupted acquire
+            with locker.lock("b", wait=30, ttl=3600 if has_spare else 3000):
+                pass
+        eventually(lambda: not any(r[3] in node.sessions for r in node.received("LOCK.ACQUIRE")))
         step += 1
+    eventually(lambda: not node.sessions)
     assert step > 50
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 
 import pytest
-from conftest import FakeNode, Suspend, eventually, write_certificate
+from conftest import FakeNode, Suspend, eventually, run, write_certificate
 
 import coordd.asyncio
 from coordd import LockBusy, Locker, LockLost, Unavailable, _sleeper
@@ -25,12 +25,6 @@ PATCHES = {
     "no CLOCK_BOOTTIME": "import time; vars(time).pop('CLOCK_BOOTTIME', None)",
 }
 CYCLE = "with locker.lock('a', wait=30) as held: held.check()"
-
-
-def run(*lines: str, **environment: str) -> subprocess.CompletedProcess[str]:
-    environment["PYTHONPATH"] = str(Path(coordd.__file__).parents[1])
-    command = [sys.executable, "-B", "-W", "ignore", "-c", "\n".join(lines)]
-    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
 
 
 def serve_tls(node: FakeNode, directory: Path) -> Path:
@@ -51,7 +45,7 @@ def test_patch_before_or_after_the_locker(
     fork = "import os; child = os.fork()"
     result = run(*steps, CYCLE, fork, CYCLE, "if child: assert os.waitpid(child, 0)[1] == 0")
     assert result.returncode == 0, result.stderr
-    assert len(node.received("SESSION.CLOSE")) == 3
+    assert len(node.received("LOCK.ACQUIRE")) == 3 and not node.sessions
 
 
 def test_truststore_adds_no_authority(node: FakeNode, tmp_path: Path) -> None:

@@ -9,7 +9,6 @@ from ._backlog import ACQUIRES
 from ._block import Block
 from ._call import ANSWER_SECONDS, RELEASE_SECONDS, Call
 from ._claim import DAY, Claim
-from ._engine import Engine
 from ._errors import CoorddError, Misconfigured, ReplyError, Unavailable, closed_error
 from ._events import Event, Kind
 from ._loop import Timer
@@ -28,6 +27,7 @@ from ._replies import (
 )
 from ._resp import Command, Push, Reply
 from ._session import Owner, Session
+from ._spares import Spares
 
 _REFUSED_AWAIT_PAUSE = 1.0
 _MAX_RENEWALS_BEFORE_WORK = 3
@@ -60,8 +60,9 @@ class Acquire(Call, Owner):
 
     needs_renewals = True
 
-    def __init__(self, engine: Engine, claim: Claim, wake: Callable[[], None]) -> None:
-        self._engine, self.claim, self._wake = engine, claim, wake
+    def __init__(self, spares: Spares, claim: Claim, wake: Callable[[], None]) -> None:
+        self._engine = engine = spares.engine
+        self._spares, self.claim, self._wake = spares, claim, wake
         self.delays_close = not claim.is_mark
         self.block: Block | None = None
         self._error: CoorddError | None = None
@@ -72,6 +73,8 @@ class Acquire(Call, Owner):
         self._waiter, self._subscription = "", Subscription.NEEDS_ACQUIRE  # while WAITING
         self._token = self._late_renewals = 0  # while GRANTED
         self._restarts = 0
+        self._spare: Session | None = None  # that it has taken
+        self._opens_spare = False  # at the end of the block
         self._began = _time.now()
         self._wait_until = self._began + claim.wait
         self._is_wait_over = False
@@ -134,8 +137,10 @@ class Acquire(Call, Owner):
         self._change(State.ACQUIRING)
 
     def on_open_refused(self, error: ReplyError | None) -> None:
-        self._session = None
-        if error:
+        was_spare, self._session = self._session is self._spare, None
+        if was_spare:  # a quota may have counted it together with the session that it replaces
+            self._open()
+        elif error:
             self.fail(refusal(f"cannot acquire {self.claim}", error, "SESSION.OPEN"))
         else:
             self.drop()
@@ -222,7 +227,19 @@ class Acquire(Call, Owner):
             self._timer.set(self._wait_until)
         else:
             self._end_wait()
-        self._open()
+        if not self.claim.is_mark:
+            self._spare = self._spares.take(self.claim.ttl)
+            self._opens_spare = bool(self._spare) or self._spares.follows_block(self.claim.ttl)
+        if self._spare:
+            self._adopt(self._spare)
+        else:
+            self._open()
+
+    def _adopt(self, session: Session) -> None:
+        self._session, session.owner = session, self
+        session.open_by(self._give_up_at)
+        if session.credentials:
+            self.on_opened()
 
     def _open(self) -> None:
         self._session = Session(self._engine, self, self.claim.ttl, self._give_up_at)
@@ -283,7 +300,14 @@ class Acquire(Call, Owner):
         # Opening that connection during the work could take longer than the lock lasts.
         elif self._engine.renewals.is_connected():
             self._report("granted", None)
-            self.block = Block(self._engine, self.claim, session, self._token, self._wake)
+            self.block = Block(
+                self._spares,
+                self.claim,
+                session,
+                self._token,
+                self._wake,
+                opens_spare=self._opens_spare,
+            )
             self._finish()
 
     def _on_retry(self) -> None:
@@ -336,7 +360,7 @@ class Acquire(Call, Owner):
             session.close()
 
     def _finish(self) -> None:
-        self._state, self._session = State.ENDED, None
+        self._state, self._session, self._spare = State.ENDED, None, None
         self._timer.stop()
         self._retry.stop()
         self._engine.remove(self)

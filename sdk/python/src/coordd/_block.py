@@ -6,10 +6,10 @@ from collections.abc import Callable
 from . import _time
 from ._call import Call
 from ._claim import Claim
-from ._engine import Engine
 from ._errors import LockLost
 from ._events import Event
 from ._session import Owner, Session
+from ._spares import Spares
 
 
 class State(enum.Enum):
@@ -22,11 +22,18 @@ class Block(Call, Owner):
     """The caller's methods never block. wake is called at a loss and at ENDED."""
 
     def __init__(
-        self, engine: Engine, claim: Claim, session: Session, token: int, wake: Callable[[], None]
+        self,
+        spares: Spares,
+        claim: Claim,
+        session: Session,
+        token: int,
+        wake: Callable[[], None],
+        *,
+        opens_spare: bool,
     ) -> None:
         """Takes over the session."""
-        self.engine, self.claim, self.token = engine, claim, token
-        self._session, self._wake = session, wake
+        self.engine, self.spares, self.claim, self.token = spares.engine, spares, claim, token
+        self._session, self._wake, self._opens_spare = session, wake, opens_spare
         self.state = State.RUNNING
         self.is_left = False  # the caller has called end
         self.is_done = False  # the result of the work is durable
@@ -34,7 +41,7 @@ class Block(Call, Owner):
         self._began = _time.now()
         self._is_reported = False
         self._is_pinned = False
-        engine.add(self)
+        self.engine.add(self)
         session.begin_work(self)
 
     # The caller's methods.
@@ -107,6 +114,8 @@ class Block(Call, Owner):
 
     def _release(self) -> None:
         self._session.close()
+        if not self.claim.is_mark and not self._session.loss:
+            self.spares.on_block_ended(self.claim.ttl, opens_spare=self._opens_spare)
 
     def _report_end(self) -> None:
         if self._is_reported:

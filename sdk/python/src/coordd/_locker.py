@@ -5,6 +5,7 @@ import os
 import weakref
 from collections.abc import Callable, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from . import _process, _time
 from ._acquire import Acquire
@@ -19,8 +20,16 @@ from ._nodes import Nodes
 from ._query import Query
 from ._settings import Settings
 from ._sleeper import Sleeper, wait_for_engine
+from ._spares import Spares
 
 CLOSE_POLL_SECONDS = 0.005
+
+
+class _Runtime(NamedTuple):
+    """What a Locker has in one process."""
+
+    engine: Engine
+    spares: Spares
 
 
 class BaseLocker:
@@ -59,11 +68,11 @@ class BaseLocker:
         files = {"tls_ca": tls_ca, "client_cert": client_cert, "client_key": client_key}
         paths = {name: path and os.fspath(path) for name, path in files.items()}
         self._settings = Settings(endpoints, {**login, "tls": tls, **paths})
-        self._engines: dict[_process.Identity, Engine] = {}
+        self._runtimes: dict[_process.Identity, _Runtime] = {}
 
     def __getstate__(self) -> dict[str, object]:
         """A copy in another process has the same settings, and its own connections."""
-        return {**self.__dict__, "_engines": {}}
+        return {**self.__dict__, "_runtimes": {}}
 
     def _sleeper(self) -> Sleeper:
         raise NotImplementedError
@@ -72,7 +81,7 @@ class BaseLocker:
         return partial(Dial, Nodes(engine, self._settings))
 
     def _new_acquire(self, claim: Claim, wake: Callable[[], None]) -> Acquire:
-        return Acquire(self._engine(), claim, wake)
+        return Acquire(self._runtime().spares, claim, wake)
 
     async def _read(self, name: str) -> Query:
         sleeper = self._sleeper()
@@ -85,33 +94,42 @@ class BaseLocker:
         return query
 
     def _engine(self) -> Engine:
+        return self._runtime().engine
+
+    def _runtime(self) -> _Runtime:
         if is_engine_thread():
             raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         process = _process.identity()
-        if process not in self._engines:
-            try:
-                engine = Engine(self._connector, self._hook)
-            except OSError as error:
-                raise Unavailable(f"cannot open a socket: {error}") from error
-            weakref.finalize(self, _stop, self._engines, process, engine).atexit = False
-            engine.start()
-            # The engine is published last, so that an interrupt cannot leave one without a thread.
-            if self._engines.setdefault(process, engine) is not engine:
-                engine.stop()
+        runtime = self._runtimes.get(process) or self._start(process)
         if self._is_closed:  # close may have come before the engine
-            self._engines[process].close()
-        return self._engines[process]
+            runtime.engine.close()
+        return runtime
+
+    def _start(self, process: _process.Identity) -> _Runtime:
+        try:
+            engine = Engine(self._connector, self._hook)
+        except OSError as error:
+            raise Unavailable(f"cannot open a socket: {error}") from error
+        weakref.finalize(self, _stop, self._runtimes, process, engine).atexit = False
+        engine.start()
+        # The engine is published last, so that an interrupt cannot leave one without a thread.
+        runtime = self._runtimes.setdefault(process, _Runtime(engine, Spares(engine)))
+        if runtime.engine is not engine:
+            engine.stop()
+        return runtime
 
     def _begin_close(self) -> Callable[[], bool]:
         """Returns the condition that the caller of close waits for."""
         self._is_closed = True
-        if not (engine := self._engines.get(_process.identity())):
+        if not (runtime := self._runtimes.get(_process.identity())):
             return lambda: True
-        engine.close()
+        runtime.engine.close()
         until = _time.now() + RELEASE_SECONDS if can_sleep() else 0
-        return lambda: engine.has_closed() or _time.now() >= until
+        return lambda: runtime.engine.has_closed() or _time.now() >= until
 
 
-def _stop(engines: dict[_process.Identity, Engine], key: _process.Identity, engine: Engine) -> None:
-    engines.pop(key, None)  # a generator that is collected with the Locker may still take a lock
+def _stop(
+    runtimes: dict[_process.Identity, _Runtime], key: _process.Identity, engine: Engine
+) -> None:
+    runtimes.pop(key, None)  # a generator that is collected with the Locker may still take a lock
     engine.stop()

@@ -1,6 +1,7 @@
 """Sets the mark of a finished tick on the engine's thread, where no interrupt reaches it."""
 
 from collections.abc import Callable
+from functools import partial
 
 from . import _time
 from ._acquire import Acquire
@@ -44,8 +45,8 @@ class Marker(Call):
         self._try()
 
     def _try(self) -> None:
-        engine = self._engine
-        self._attempt = Acquire(engine, self._claim, lambda: engine.loop.post(self._check))
+        wake = partial(self._engine.loop.post, self._check)
+        self._attempt = Acquire(self._job.spares, self._claim, wake)
         self._attempt.start()
 
     def _check(self) -> None:
