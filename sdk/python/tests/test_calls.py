@@ -2,15 +2,27 @@
 
 import asyncio
 import enum
+import gc
 import math
 import threading
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import GRANTED, QUEUED, TOKEN, FakeNode, Suspend, encode, encode_map, eventually, info
 
 import coordd.asyncio
-from coordd import Holder, Locker, LockerClosed, LockLost, Misconfigured, Outcome, Unavailable
+from coordd import (
+    Event,
+    Holder,
+    LockBusy,
+    Locker,
+    LockerClosed,
+    LockLost,
+    Misconfigured,
+    Outcome,
+    Unavailable,
+)
 
 QUOTA = b"-QUOTA too many\r\n"
 
@@ -142,6 +154,79 @@ def test_connections_of_a_closed_locker_end_with_its_last_block(node: FakeNode) 
         eventually(lambda: node.received("SESSION.RENEW"))
         held.check()
     eventually(lambda: not node.connections)
+
+
+def test_closed_locker_frees_its_threads_and_the_owner_of_its_hook(node: FakeNode) -> None:
+    kinds, before = [], set(threading.enumerate())
+
+    def has_threads() -> bool:
+        return any(t.name.startswith("coordd") for t in set(threading.enumerate()) - before)
+
+    class Service:
+        def __init__(self) -> None:
+            self.locker = Locker(node.address, on_event=self.count)
+
+        def count(self, event: Event) -> None:
+            kinds.append(event.kind)
+
+    service = Service()
+    with service.locker.lock("a", wait=30):
+        service.locker.close()
+        assert has_threads()
+    eventually(lambda: not has_threads() and not node.connections)
+    with pytest.raises(LockerClosed), service.locker.lock("a", wait=30):
+        pytest.fail("the block was entered")
+    eventually(lambda: kinds == ["granted", "released", "refused"] and not has_threads())
+    reference = weakref.ref(service)
+    del service
+    gc.collect()
+    assert reference() is None
+
+
+def test_calls_that_race_with_the_end_of_the_thread_are_refused_once(node: FakeNode) -> None:
+    def call(locker: Locker) -> None:
+        for _ in range(10):
+            with pytest.raises(LockerClosed), locker.lock("a", wait=30):
+                pytest.fail("the block was entered")
+            with pytest.raises(LockerClosed):
+                locker.holder("a")
+
+    events: list[Event] = []
+    with ThreadPoolExecutor(4) as pool:
+        for _ in range(25):
+            locker = Locker(node.address, on_event=events.append)
+            locker.close()
+            list(pool.map(call, [locker] * 4))
+    eventually(lambda: len(events) == 25 * 4 * 10)
+
+
+@pytest.mark.parametrize(
+    ("weight", "words"), [(1, ["SESSION", "1-0"]), (2, ["PERMITS", "2"]), (5, ["PERMITS", "5"])]
+)
+def test_weight_is_sent_only_above_one(node: FakeNode, weight: int, words: list[str]) -> None:
+    with Locker(node.address).permit("a", 5, weight=weight, wait=0):
+        assert node.received("SEMAPHORE.ACQUIRE")[0][1:5] == ["a", "5", *words]
+
+
+@pytest.mark.parametrize("weight", [0, -1, 6, 1.5, "2", None])
+def test_invalid_weight(node: FakeNode, weight: object) -> None:
+    with pytest.raises(ValueError, match="weight"):
+        Locker(node.address).permit("a", 5, weight=weight, wait=0)
+
+
+@pytest.mark.parametrize(("session", "is_own"), [('"2-0"', True), ('"1-0"', False), ("[]", False)])
+def test_busy_error_says_if_this_locker_has_the_lock(
+    node: FakeNode, session: str, is_own: bool
+) -> None:
+    held = f'-HELD it is held {{"name":"a","session":{session},"client":"h[1] p"}}\r\n'
+    node.script["LOCK.ACQUIRE"] = [GRANTED, GRANTED, held.encode()]
+    locker = Locker(node.address)
+    with locker.lock("ended", wait=0, ttl=60):
+        pass
+    with locker.lock("a", wait=0), pytest.raises(LockBusy) as raised, locker.lock("a", wait=0):
+        pytest.fail("the block was entered")
+    assert ("another call of this Locker" in str(raised.value)) == is_own
+    assert raised.value.holder == "h[1] p"
 
 
 def test_locker_that_is_closed_first_never_connects(node: FakeNode) -> None:

@@ -73,6 +73,22 @@ def test_readers_permits_and_at_least(suspend: Suspend) -> None:
             pytest.fail("the block was entered")
 
 
+def test_light_permit_does_not_pass_a_heavy_one() -> None:
+    locker = FakeLocker()
+
+    def permit(weight: int, wait: float) -> int:
+        with locker.permit("a", 5, weight, wait=wait) as held:
+            return held.token
+
+    with locker.permit("a", 5, weight=3, wait=0):
+        permit(2, 0)
+        with pytest.raises(LockBusy, match="another call of this Locker"):
+            permit(3, 0)
+        heavy = enqueue(locker, lambda: permit(5, 30))
+        light = enqueue(locker, lambda: permit(1, 30))
+    assert heavy.result() < light.result()
+
+
 def test_controls_refuse_what_cannot_happen() -> None:
     locker = FakeLocker()
     with pytest.raises(ValueError):

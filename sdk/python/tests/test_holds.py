@@ -222,6 +222,12 @@ def test_refusals(node: FakeNode, reply: str, kind: type[Exception]) -> None:
     eventually(lambda: not node.sessions)
 
 
+def test_details_that_nest_too_deeply_are_ignored(node: FakeNode) -> None:
+    node.script["LOCK.ACQUIRE"] = [b'-HELD it is held {"name":' + b"[" * 200_000 + b"\r\n"]
+    with pytest.raises(LockBusy), Locker(node.address).lock("a", wait=0):
+        pytest.fail("the block was entered")
+
+
 def test_name_cannot_forge_the_holder(node: FakeNode) -> None:
     reply = r"""-HELD 'a {"name":"x"}' is held {"name":"a {\"name\":\"x\"}","client":"h[1] p"}"""
     node.script["LOCK.ACQUIRE"] = [f"{reply}\r\n".encode()]

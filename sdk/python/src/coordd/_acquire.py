@@ -267,7 +267,7 @@ class Acquire(Call, Owner):
             return
         error, is_waiting = as_error(outcome), self._state is State.WAITING
         if error.code == "HELD":
-            self.fail(busy_error(str(self.claim), str(error)))
+            self.fail(busy_error(str(self.claim), str(error), self._engine.session_ids))
         elif error.code == "TIMEOUT" and is_waiting:
             self._change(State.ACQUIRING)
         elif error.code in ("NOSESSION", "CANCELLED", "NOTHELD"):

@@ -57,6 +57,7 @@ def lock_claim(
 def permit_claim(
     name: str,
     limit: int,
+    weight: int,
     wait: float,
     ttl: float,
     at_least: float,
@@ -65,7 +66,10 @@ def permit_claim(
 ) -> Claim:
     if not isinstance(limit, int) or not 1 <= limit <= _MAX_PERMITS:
         raise ValueError(f"limit must be an integer from 1 to {_MAX_PERMITS}")
-    command = ("SEMAPHORE.ACQUIRE", check_name(name), int(limit))
+    if not isinstance(weight, int) or not 1 <= weight <= limit:
+        raise ValueError(f"weight must be an integer from 1 to the limit, {limit}")
+    permits: Command = ("PERMITS", int(weight)) if weight > 1 else ()
+    command = ("SEMAPHORE.ACQUIRE", check_name(name), int(limit), *permits)
     return _claim((name,), command, wait, ttl, at_least, max_hold, meta)
 
 

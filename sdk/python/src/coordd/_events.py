@@ -3,7 +3,9 @@
 import logging
 import queue
 import sys
+import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Literal
 
@@ -36,13 +38,26 @@ class Events:
     def __init__(self, hook: Hook, warn: Callable[[str], None]) -> None:
         self._hook, self._warn, self._process = hook, warn, _process.identity()
         self._queue: queue.SimpleQueue[Event | None] = queue.SimpleQueue()
-        self._added = self._handled = 0  # each is changed by one thread
-        self._has_dropped = False
+        self._added = self._handled = 0
+        self._has_dropped = self._is_stopped = False
+        self._no_thread = [True]  # pop is atomic, so there is at most one
+
+    def start(self) -> None:
+        """Starts the thread unless it runs. Raises RuntimeError if Python refuses that."""
+        with suppress(IndexError):
+            self._no_thread.pop()
+            try:
+                threading.Thread(target=self._run, name="coordd-hook", daemon=True).start()
+            except RuntimeError:
+                self._no_thread.append(True)
+                raise
 
     def add(self, event: Event) -> None:
         if self._queue.qsize() < MAX_QUEUED:
             self._added += 1
             self._queue.put(event)
+            if self._is_stopped:  # a closed Locker still reports its refusals
+                self._restart()
         elif not self._has_dropped:
             self._has_dropped = True
             self._warn(f"on_event is {MAX_QUEUED} events behind, so further ones are lost")
@@ -51,15 +66,31 @@ class Events:
         return self._handled < self._added
 
     def stop(self) -> None:
+        """Lets the thread end whenever no event is waiting."""
+        self._is_stopped = True
         self._queue.put(None)
 
-    def run(self) -> None:
-        while (event := self._queue.get()) and _process.identity() == self._process:
-            try:
-                self._hook(event)
-            except BaseException:
-                if sys.is_finalizing():
-                    raise
-                log.exception("on_event has failed for the event %r", event.kind)
-            self._handled += 1
+    def _restart(self) -> None:
+        with suppress(RuntimeError):
+            if not self._queue.empty():
+                self.start()
+
+    def _run(self) -> None:
+        while not (self._is_stopped and self._queue.empty()):
+            event = self._queue.get()
+            if _process.identity() != self._process:  # with gevent, it also runs after a fork
+                return
+            if event:
+                self._call_hook(event)
             del event  # the traceback of its error would keep the Locker alive
+        self._no_thread.append(True)
+        self._restart()
+
+    def _call_hook(self, event: Event) -> None:
+        try:
+            self._hook(event)
+        except BaseException:
+            if sys.is_finalizing():
+                raise
+            log.exception("on_event has failed for the event %r", event.kind)
+        self._handled += 1

@@ -200,16 +200,19 @@ class FakeCluster:
         if "WAIT" in options:
             entry.link = link
             return {"queued": 1, "waiter": entry.id}
-        holder = next((other.client for other in self._lines[name] if other.is_holder()), "")
+        details = {"name": name}
+        if holder := next((other for other in self._lines[name] if other.is_holder()), None):
+            details |= {"session": holder.id, "client": holder.client}
         self._remove(entry)
-        return ReplyError(f"HELD it is reserved {json.dumps({'name': name, 'client': holder})}")
+        return ReplyError(f"HELD it is reserved {json.dumps(details)}")
 
     def _blocked_name(self, entry: _Entry) -> str:
         for name in entry.names:
             line = self._lines[name]
-            if (place := line.index(entry)) >= entry.limit:
+            ahead = line[: line.index(entry)]
+            if ahead and not (ahead[-1].token and ahead[-1].mode == entry.mode):
                 return name
-            if place and not (line[place - 1].token and line[place - 1].mode == entry.mode):
+            if sum(other.options.get("PERMITS", 1) for other in (*ahead, entry)) > entry.limit:
                 return name
         return ""
 

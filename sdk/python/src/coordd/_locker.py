@@ -30,6 +30,12 @@ class _Runtime(NamedTuple):
 
     engine: Engine
     spares: Spares
+    finalizer: weakref.finalize[..., BaseLocker]
+
+    def close(self) -> None:
+        self.engine.close()
+        # The finalizer refers to the hook, which would keep a Locker alive if it refers to that.
+        self.finalizer.detach()
 
 
 class BaseLocker:
@@ -102,7 +108,7 @@ class BaseLocker:
         process = _process.identity()
         runtime = self._runtimes.get(process) or self._start(process)
         if self._is_closed:  # close may have come before the engine
-            runtime.engine.close()
+            runtime.close()
         return runtime
 
     def _start(self, process: _process.Identity) -> _Runtime:
@@ -110,11 +116,13 @@ class BaseLocker:
             engine = Engine(self._connector, self._hook)
         except OSError as error:
             raise Unavailable(f"cannot open a socket: {error}") from error
-        weakref.finalize(self, _stop, self._runtimes, process, engine).atexit = False
+        finalizer = weakref.finalize(self, _stop, self._runtimes, process, engine)
+        finalizer.atexit = False
         engine.start()
         # The engine is published last, so that an interrupt cannot leave one without a thread.
-        runtime = self._runtimes.setdefault(process, _Runtime(engine, Spares(engine)))
+        runtime = self._runtimes.setdefault(process, _Runtime(engine, Spares(engine), finalizer))
         if runtime.engine is not engine:
+            finalizer.detach()
             engine.stop()
         return runtime
 
@@ -123,7 +131,7 @@ class BaseLocker:
         self._is_closed = True
         if not (runtime := self._runtimes.get(_process.identity())):
             return lambda: True
-        runtime.engine.close()
+        runtime.close()
         until = _time.now() + RELEASE_SECONDS if can_sleep() else 0
         return lambda: runtime.engine.has_closed() or _time.now() >= until
 

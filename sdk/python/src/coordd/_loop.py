@@ -26,7 +26,7 @@ class Loop:
             selectors, "PollSelector", selectors.SelectSelector
         )()
         self._inbox: deque[Callable[[], None]] = deque()
-        self._sleeping = False
+        self._sleeping = self._has_ended = False
         self._wakeups, self._waker = socket.socketpair()
         self._wakeups.setblocking(False)
         self._waker.setblocking(False)
@@ -36,9 +36,14 @@ class Loop:
         self._compact_at = 0
 
     def post(self, call: Callable[[], None]) -> None:
-        """Calls a function on the thread. It is safe in signal handlers and finalizers."""
+        """Calls a function on the thread. It is safe in signal handlers and finalizers.
+
+        After end, the caller's thread runs the function.
+        """
         self._inbox.append(call)
-        if self._sleeping:
+        if self._has_ended:
+            self._empty_inbox()
+        elif self._sleeping:
             with suppress(OSError):  # a full socket wakes the thread too
                 self._waker.send(b"\0")
 
@@ -96,6 +101,11 @@ class Loop:
                 key.fileobj.close()  # type: ignore[attr-defined]
         self._waker.close()
 
+    def end(self) -> None:
+        """Says that the thread will not call dispatch again."""
+        self._has_ended = True
+        self._empty_inbox()
+
     def add_timer(self, timer: Timer) -> None:
         # Most timers are stopped long before they are due.
         if len(self._timers) >= self._compact_at:
@@ -103,6 +113,14 @@ class Loop:
             self._timers[:] = [entry for entry in self._timers if entry[2].call is not _do_nothing]
             self._compact_at = 2 * len(self._timers) + 128
         heapq.heappush(self._timers, (timer.due, next(self._order), timer))
+
+    def _empty_inbox(self) -> None:
+        while True:
+            try:
+                call = self._inbox.popleft()  # atomic, so only one thread gets it
+            except IndexError:
+                return
+            call()
 
     def _pop_timer(self) -> Timer | None:
         queued_for, _, timer = heapq.heappop(self._timers)

@@ -1,6 +1,7 @@
 """What the replies to the package's commands mean."""
 
 import json
+from collections.abc import Container
 from contextlib import suppress
 
 from ._errors import CoorddError, LockBusy, Misconfigured, ReplyError, Unavailable
@@ -52,15 +53,18 @@ def refusal(problem: str, error: ReplyError, command: str) -> CoorddError:
     return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
 
 
-def busy_error(names: str, reply: str) -> LockBusy:
+def busy_error(names: str, reply: str, own_sessions: Container[str]) -> LockBusy:
     # The name and the owner come before the details, and may look like their start. In JSON, a
     # quote inside a string is escaped, so the last match is the right one.
     start = reply.rfind(' {"name":')
     details = {}
     if start >= 0:
-        with suppress(ValueError):
+        with suppress(ValueError, RecursionError):
             details = json.loads(reply[start:])
     name = repr(details["name"]) if details else names
     if holder := details.get("client") or details.get("holder"):
+        if str(details.get("session")) in own_sessions:
+            who = f"another call of this Locker, in {holder}; locks are not reentrant"
+            return LockBusy(f"the lock {name} is held by {who}", holder)
         return LockBusy(f"the lock {name} is held by {holder}", holder)
     return LockBusy(f"the lock {name} is taken: {reply[:start] if details else reply}")

@@ -58,6 +58,7 @@ class Locker(BaseLocker):
         self,
         name: str,
         limit: int,
+        weight: int = 1,
         *,
         wait: float,
         ttl: float = 30,
@@ -65,11 +66,12 @@ class Locker(BaseLocker):
         max_hold: float | None = None,
         meta: str = "",
     ) -> AbstractContextManager[Held, None]:
-        """Holds one of the limit permits of a semaphore, as lock holds a lock.
+        """Holds weight of the limit permits of a semaphore, as lock holds a lock.
 
-        All callers must give the same limit, from 1 to 65,535, or they get Misconfigured.
+        All callers must give the same limit, from 1 to 65,535, or they get Misconfigured. weight
+        is from 1 to limit. Calls are served in order, so a light one does not pass a heavy one.
         """
-        return _With(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
+        return _With(self, permit_claim(name, limit, weight, wait, ttl, at_least, max_hold, meta))
 
     def once(
         self,
@@ -112,7 +114,8 @@ class Locker(BaseLocker):
         """Ends all waits with LockerClosed, and makes later calls fail with it.
 
         Running blocks keep their locks until they end. It waits up to 2 s for the waits to leave
-        their queues. It may be repeated, and a signal handler may call it.
+        their queues. The threads and connections of the Locker end with its last block. It may be
+        repeated, and a signal handler may call it.
         """
         has_closed = self._begin_close()
         # gevent and eventlet run signal handlers in their hub, which refuses to sleep.

@@ -74,6 +74,7 @@ class Locker(BaseLocker):
         self,
         name: str,
         limit: int,
+        weight: int = 1,
         *,
         wait: float,
         ttl: float = 30,
@@ -81,11 +82,14 @@ class Locker(BaseLocker):
         max_hold: float | None = None,
         meta: str = "",
     ) -> AbstractAsyncContextManager[Held, None]:
-        """Holds one of the limit permits of a semaphore, as lock holds a lock.
+        """Holds weight of the limit permits of a semaphore, as lock holds a lock.
 
-        All callers must give the same limit, from 1 to 65,535, or they get Misconfigured.
+        All callers must give the same limit, from 1 to 65,535, or they get Misconfigured. weight
+        is from 1 to limit. Calls are served in order, so a light one does not pass a heavy one.
         """
-        return _AsyncWith(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
+        return _AsyncWith(
+            self, permit_claim(name, limit, weight, wait, ttl, at_least, max_hold, meta)
+        )
 
     async def once(
         self,

@@ -132,7 +132,8 @@ def options(command: Command) -> dict[str, Any]:
 def request(locker: Any, command: Command) -> Any:  # noqa: ANN401
     """Returns the context manager of a hold, for either kind of Locker."""
     if "limit" in command:
-        return locker.permit(command["name"], int(command["limit"]), **options(command))
+        limit, weight = int(command["limit"]), int(command.get("weight", 1))
+        return locker.permit(command["name"], limit, weight=weight, **options(command))
     name: str | list[str] = command.get("name", "")
     if "names" in command:
         name = command["names"].split("\n") if command["names"] else []
