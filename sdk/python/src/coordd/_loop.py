@@ -26,7 +26,9 @@ class Loop:
             selectors, "PollSelector", selectors.SelectSelector
         )()
         self._inbox: deque[Callable[[], None]] = deque()
-        self._sleeping = self._has_ended = False
+        self._sleep: object = None  # stands for the present sleep
+        self._interrupted: object = None  # the last sleep that a wakeup was sent for
+        self._has_ended = False
         self._wakeups, self._waker = socket.socketpair()
         self._wakeups.setblocking(False)
         self._waker.setblocking(False)
@@ -43,9 +45,10 @@ class Loop:
         self._inbox.append(call)
         if self._has_ended:
             self._empty_inbox()
-        elif self._sleeping:
+        elif (sleep := self._sleep) and sleep is not self._interrupted:
             with suppress(OSError):  # a full socket wakes the thread too
                 self._waker.send(b"\0")
+            self._interrupted = sleep  # last, so that an exception cannot lose a wakeup
 
     def wake(self) -> None:
         """Causes another round without a sleep."""
@@ -74,9 +77,9 @@ class Loop:
         while timers and timers[0][2].due == math.inf:
             self._pop_timer()
         timeout = min(max(timers[0][0] - began, 0), _time.TICK_SECONDS) if timers else None
-        self._sleeping = True
+        self._sleep = object()
         ready = self.selector.select(0 if self._inbox else timeout)
-        self._sleeping = False
+        self._sleep = None
         return began, ready
 
     def dispatch(self, began: float, ready: list[tuple[selectors.SelectorKey, int]]) -> None:

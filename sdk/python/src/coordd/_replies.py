@@ -24,7 +24,10 @@ LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
 def has_form(reply: Reply, form: Form) -> bool:
     if not isinstance(reply, dict):
         return False
-    return all(isinstance(reply.get(name), kind) for name, kind in form.items())
+    for name, kind in form.items():  # noqa: SIM110 - all takes twice as long
+        if not isinstance(reply.get(name), kind):
+            return False
+    return True
 
 
 def as_error(reply: Reply) -> ReplyError:

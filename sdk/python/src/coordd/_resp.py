@@ -12,7 +12,10 @@ MAX_BYTES = 16 << 20  # of one message; the largest grant has 4 MiB of names
 MAX_DEPTH = 8
 
 _KINDS = "$=:%*~>-_+,#("
-_SIZES = {f"${size}": size for size in range(256)}  # a lookup is faster than int
+# For the headers of short strings, a lookup is faster than a conversion.
+_SHORT = 256
+_HEADERS = [f"${size}" for size in range(_SHORT)]
+_SIZES = {header: size for size, header in enumerate(_HEADERS)}
 
 
 class Push(list[Reply]):
@@ -20,14 +23,15 @@ class Push(list[Reply]):
 
 
 def encode(commands: Sequence[Command]) -> bytes:
-    parts = []
+    lines = []
     for command in commands:
-        parts.append(b"*%d\r\n" % len(command))
+        lines.append(f"*{len(command)}")
         for word in command:
             text = word if isinstance(word, str) else str(word)  # str would rename an enum's member
-            data = text.encode("utf-8", "surrogateescape")
-            parts.append(b"$%d\r\n%b\r\n" % (len(data), data))
-    return b"".join(parts)
+            size = len(text) if text.isascii() else len(text.encode("utf-8", "surrogateescape"))
+            lines += _HEADERS[size] if size < _SHORT else f"${size}", text
+    lines.append("")
+    return "\r\n".join(lines).encode("utf-8", "surrogateescape")
 
 
 class Reader:
