@@ -1,6 +1,7 @@
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.Table;
+import jakarta.persistence.Version;
 
 /** The entity of {@link Transfer}. */
 @Entity
@@ -8,6 +9,8 @@ import jakarta.persistence.Table;
 public class Account {
   @Id int id;
   int balance;
+  // A save of an object that was loaded before the lock fails, instead of overwriting newer data.
+  @Version int version;
 
   void add(int amount) {
     if (balance + amount < 0) {

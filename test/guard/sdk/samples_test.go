@@ -103,10 +103,11 @@ func (s sample) testTransfer(t *testing.T) {
 	s.expectBalances(t, "900 1090 1010", a, b, c)
 }
 
-// Without the sample's call of clear, every withdrawal starts from the same balance.
+// Without the sample's call of clear, every withdrawal starts from the same balance, and the
+// entity's version lets only one of them commit.
 func (s sample) testWithdrawals(t *testing.T) {
 	s.start(t, nil, s.newAccount(t), s.newAccount(t)).
-		expectExit(t, true, "NEW 200\nLOADED 200\nLOADED_AND_NOT_CLEARED 1\n")
+		expectExit(t, true, "NEW 200 0\nLOADED 200 0\nLOADED_AND_NOT_CLEARED 1 199\n")
 }
 
 // reportTokens returns each change of the reports' token, from a token on.

@@ -1,6 +1,8 @@
 import io.github.coordd.LockBusyException;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.OptimisticLockException;
+import jakarta.persistence.RollbackException;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.concurrent.Callable;
@@ -8,7 +10,7 @@ import java.util.concurrent.Executors;
 
 /**
  * Withdrawals SOURCE TARGET makes 200 concurrent transfers of 1 with the sample, in three ways, and
- * prints by how much the balance has fallen in each.
+ * prints by how much the balance has fallen in each, and how many transfers were refused.
  */
 final class Withdrawals {
   private static final int COUNT = 200;
@@ -25,8 +27,8 @@ final class Withdrawals {
     try (var factory = Transfer.connect()) {
       for (var entity : Entity.values()) {
         int before = balance(factory, source);
-        withdraw(factory, entity, source, target);
-        System.out.println(entity + " " + (before - balance(factory, source)));
+        int refused = withdraw(factory, entity, source, target);
+        System.out.println(entity + " " + (before - balance(factory, source)) + " " + refused);
       }
     }
   }
@@ -35,9 +37,9 @@ final class Withdrawals {
     return factory.callInTransaction(entities -> entities.find(Account.class, id).balance);
   }
 
-  private static void withdraw(EntityManagerFactory factory, Entity entity, int source, int target)
+  private static int withdraw(EntityManagerFactory factory, Entity entity, int source, int target)
       throws Exception {
-    var calls = new ArrayList<Callable<Void>>();
+    var calls = new ArrayList<Callable<Integer>>();
     for (int i = 0; i < COUNT; i++) {
       var entities = factory.createEntityManager();
       if (entity != Entity.NEW) {
@@ -49,9 +51,15 @@ final class Withdrawals {
           while (true) {
             try {
               Transfer.transfer(used, source, target, 1);
-              return null;
+              return 0;
             } catch (LockBusyException expected) {
               // On a slow machine, the queue outlasts the sample's wait.
+            } catch (RollbackException refusal) {
+              if (entity == Entity.LOADED_AND_NOT_CLEARED
+                  && refusal.getCause() instanceof OptimisticLockException) {
+                return 1;
+              }
+              throw refusal;
             }
           }
         }
@@ -59,9 +67,11 @@ final class Withdrawals {
     }
     var threads = Executors.newFixedThreadPool(COUNT);
     try {
+      int refused = 0;
       for (var result : threads.invokeAll(calls)) {
-        result.get();
+        refused += result.get();
       }
+      return refused;
     } finally {
       threads.shutdown();
     }
