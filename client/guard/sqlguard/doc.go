@@ -65,8 +65,7 @@
 // [Guard.Enter] and [Guard.RunCurrent] are the same by the rule "equals current": the holder sets the mark once, and its transactions then only share the
 // row's lock, so that they do not wait for each other.
 //
-// [Guard.Migration] puts the same guard into the database as a function, for programs in other
-// languages.
+// [Guard.Migration] puts the same guard into the database, for programs in other languages.
 //
 // Begin with run.go. mark.go has the statements, row.go the column per row for locks that protect exactly one row, trigger.go what a database can refuse by
 // itself. DESIGN.md explains why this is right under each isolation level of each database.

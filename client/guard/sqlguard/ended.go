@@ -33,7 +33,7 @@ var noSavepoint = regexp.MustCompile(`\b1305\b|` + savepoint + ` does not exist|
 func (g *Guard) perform(
 	ctx context.Context, db DB, tx *sql.Tx, fence guard.Fence, work Work,
 ) error {
-	if g.dialect != PostgreSQL.dialect {
+	if g.dialect == SQLite.dialect { // the others have set the label together with the timeout
 		if _, err := tx.ExecContext(ctx, "SAVEPOINT "+savepoint); err != nil {
 			return fmt.Errorf("setting a savepoint under %v: %w", fence, err)
 		}

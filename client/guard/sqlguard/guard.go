@@ -22,30 +22,6 @@ const (
 // maxCallIdleTimeout is below the limits of all servers.
 const maxCallIdleTimeout = 24 * 24 * time.Hour
 
-// SnapshotCheck selects what the function of [Guard.Migration] does in MySQL and MariaDB about a
-// transaction that has read before the call. It matters only at REPEATABLE READ.
-//
-// With the zero value, a new function gets SnapshotCheckIsolation, and an installed one may also
-// have SnapshotCheckOff.
-type SnapshotCheck string
-
-const (
-	// SnapshotCheckIsolation is the default. A MariaDB that has innodb_snapshot_isolation refuses an
-	// old snapshot, and takes no new one. Other servers cannot do both, so the call raises SQLSTATE
-	// 25000 if the session's isolation level is REPEATABLE READ. They need a binary log in the format
-	// ROW or MIXED, if they have one.
-	//
-	// Their function cannot see a level that was chosen for one transaction, as with [sql.TxOptions].
-	// If only the transaction is at REPEATABLE READ, the call refuses an old snapshot, and otherwise
-	// takes the transaction's snapshot.
-	SnapshotCheckIsolation SnapshotCheck = "isolation"
-
-	// SnapshotCheckOff takes no snapshot. Any plain read before the call can cause a lost update.
-	SnapshotCheckOff SnapshotCheck = "off"
-
-	snapshotCheckServer SnapshotCheck = "server"
-)
-
 // Options says how to guard. The zero value of every field means its default.
 type Options struct {
 	// Table is the table of marks, with a schema before it if wanted ("locks.fence"). It must lie in the same database as what it protects, since
@@ -66,28 +42,27 @@ type Options struct {
 	// [Guard.RequireAnyMark]. It costs each transaction one statement in SQLite, and two in MySQL.
 	Triggers bool
 
-	// CallIdleTimeout is how long a transaction may be idle after it has called the function of
-	// [Guard.Migration], unless its session has a timeout already. It does not affect the guard's
-	// methods. A negative value sets no timeout, and the maximum is 24 days.
+	// CallIdleTimeout is how long a guarded transaction may be idle before the database ends it,
+	// unless its session has a timeout already. It applies to the guard's transactions, except those
+	// of Hold and Keep, and to the call of [Guard.Migration]. The default is a minute. A negative
+	// value sets no timeout, and the maximum is 24 days. SQLite has none.
 	//
 	// In PostgreSQL it lasts for the transaction, and also ends a holder that stops receiving rows
-	// over TCP. In MariaDB it lasts for the connection's write transactions. MySQL has only
-	// wait_timeout, which also closes idle connections of a pool, so it has no default there. To
-	// change the timeout of an installed function in MySQL, set ReplaceFunction.
+	// over TCP. In MariaDB it lasts for the connection's write transactions, and after RunCurrent for
+	// all its transactions. MySQL has only wait_timeout, which also closes idle connections of a pool,
+	// so it has no default there. To change the timeout of an installed procedure in MySQL, set
+	// ReplaceFunction.
 	CallIdleTimeout time.Duration
 
-	// SnapshotCheck applies to the function of [Guard.Migration] in MySQL and MariaDB.
-	SnapshotCheck SnapshotCheck
-
-	// ReplaceFunction makes [Guard.Migration] replace a function that it would keep. Run that
+	// ReplaceFunction makes [Guard.Migration] replace a procedure that it would keep. Run that
 	// migration once, on one connection. In MySQL, calls fail for a moment with error 1305 or 1370,
-	// and grants on the function are lost unless the migrating account may read mysql.procs_priv.
+	// and grants on the procedure are lost unless the migrating account may read mysql.procs_priv.
 	// Grants on the database stay.
 	ReplaceFunction bool
 
 	// Server makes [Guard.Migration] and the methods for triggers return what coordd guard-sql prints
 	// for that server. It requires the dialect MySQL. Run the statements on one connection. They also
-	// work after a tool has removed their comments. The migration fails if it finds that the function
+	// work after a tool has removed their comments. The migration fails if it finds that the procedure
 	// cannot be called, or has a timeout other than a CallIdleTimeout that was set. After a failure,
 	// discard the connection: in MySQL it can have an open transaction and changed settings.
 	//
@@ -125,16 +100,11 @@ func New(dialect Dialect, options Options) (*Guard, error) {
 		return nil, errors.New("MaxAttempts must not be negative")
 	case options.CallIdleTimeout > maxCallIdleTimeout:
 		return nil, fmt.Errorf("the idle timeout must be at most %v", maxCallIdleTimeout)
-	case options.SnapshotCheck != "" &&
-		options.SnapshotCheck != SnapshotCheckOff && options.SnapshotCheck != SnapshotCheckIsolation:
-		return nil, fmt.Errorf("the snapshot check must be isolation or off, not %q; use the default, "+
-			"isolation, with sessions at READ COMMITTED", options.SnapshotCheck)
 	case options.Server != "" &&
 		(dialect != MySQL || options.Server != ServerMySQL && options.Server != ServerMariaDB):
 		return nil, fmt.Errorf("the dialect %v has no server %q", dialect, options.Server)
-	case dialect != MySQL && (options.SnapshotCheck != "" || options.ReplaceFunction):
-		return nil, fmt.Errorf(
-			"%v has no choice of snapshot check, and always replaces the function", dialect)
+	case dialect != MySQL && options.ReplaceFunction:
+		return nil, fmt.Errorf("%v always replaces its guard", dialect)
 	case options.Isolation == sql.LevelReadUncommitted:
 		return nil, errors.New(
 			"READ UNCOMMITTED is refused: the transaction could read data that is later rolled back")

@@ -54,6 +54,7 @@ func (g *Guard) Keep(ctx context.Context, db DB, fence guard.Fence) (*Holding, e
 	if _, err := fence.Split(); err != nil {
 		return nil, err
 	}
+	g = g.withoutTimeout()
 	var held *Holding
 	err := g.retry(ctx, func() (err error) {
 		held, err = g.keep(ctx, db, fence)
@@ -76,7 +77,7 @@ func (g *Guard) keep(ctx context.Context, db DB, fence guard.Fence) (*Holding, e
 	}
 	detached, endTx := context.WithCancel(context.WithoutCancel(ctx))
 	detach := context.AfterFunc(ctx, endTx)
-	tx, err := g.begin(detached, db, fence, g.confirm)
+	tx, err := g.begin(detached, db, fence, g.confirming())
 	if !detach() {
 		err = fmt.Errorf("waiting for the mark of %v: %w", fence, ctx.Err())
 	}

@@ -2,86 +2,117 @@ package sqlguard
 
 import "strings"
 
-// LoneCallSQLState is the code with which the function of [Guard.Migration] refuses a statement
-// that contains only the call and is committed at once, as in autocommit mode.
+// LoneCallSQLState is the code with which the guard of [Guard.Migration] refuses a call that
+// protects nothing: one that autocommit mode commits by itself, and in PostgreSQL also one that is
+// part of a write.
 const LoneCallSQLState = "25P01"
 
-const loneCallMessage = refusal +
-	"the call protects only its own transaction; send BEGIN first or turn autocommit off"
-
-// maxLoneCallBytes limits the statements that are examined. Longer ones pass.
-const maxLoneCallBytes = "4096"
-
-// The patterns below are read by the regular expressions of three servers, inside literals that
-// migration tools scan. They therefore have no backslash, no comment and no colon before a word.
-
-// ignoredText matches a string, a numbered parameter, a comment or white space. A string with an
-// escaped quote or another kind of quotes leaves a character behind that no lone call contains.
-const ignoredText = `'[^']*'|[$][0-9]+|/[*][^*]*[*]/|[-][-][ -~]*|[^!-~]`
-
-// isLoneCall returns the SQL condition that a statement, which is given as an expression, does
-// nothing but call the function and convert or compare its result. It is false in case of doubt,
-// because a call within a write or within the user's own function is correct. That excludes SET, DO
-// and SELECT INTO: MySQL shows those of a function or trigger as if the client had sent them.
-func (g *Guard) isLoneCall(statement string) string {
-	d, flags, matches := g.dialect, "", "RLIKE"
-	if d == PostgreSQL.dialect {
-		flags, matches = ", 'g'", "~"
-	}
-	arguments := "[a-z0-9_ ,.:?@=>|+-]"
-	inner := arguments
-	for range 2 { // as in cast(? AS varchar(20))
-		inner = "(" + arguments + "|[(]" + inner + "*[)])"
-	}
-	word := "[a-z0-9_" + d.quote + "]+"
-	name := d.quote + "?" + strings.ToLower(unqualified(g.options.Table)) + d.quote + "?"
-	call := "(" + word + "[.])?" + name + " *[(]" + inner + "*[)]"
-	cast := "( *:: *" + word + ")?"
-	comparison := "( *[<>=!]+( *[0-9?]+)?" + cast + "| *is +(not +)?null)?"
-	closing := "(( *as +" + word + ")? *[)]" + cast + ")?"
-	// An alias that could also be read as a number would make the matching time exponential.
-	alias := "( *as +" + word + "| +[a-z_" + d.quote + "](" + word + ")?)?"
-	column := "((cast *)?[(] *)?" + call + cast + comparison + closing + alias
-	pattern := "^ *select +([*1] *from +|1 +where +)?" + column + "( *, *" + column + ")*" +
-		"( +from +dual)?( +limit +[0-9]*)?[ ;]*$"
-	return "regexp_replace(lower(" + statement + "), " + d.text(ignoredText) + ", ' '" + flags +
-		")\n        " + matches + " " + d.text(pattern)
-}
-
-// A function cannot see in PostgreSQL whether it is in a transaction block. So the first write of a
-// transaction notes its statement, and a deferred trigger fails the commit if no further statement,
-// not even COMMIT, has arrived. The note names the version of the mark, because SET CONSTRAINTS can
-// make the trigger of a second call run at once.
 const (
-	noteCallPostgreSQL = `
-  IF first_write AND octet_length(current_query()) < ` + maxLoneCallBytes + ` THEN
-    setting := set_config('coordd.call', concat(statement_timestamp(), version, lock_name), true);
-    setting := set_config('coordd.statement', current_query(), true);
-  END IF;`
-	callWasLastPostgreSQL = `current_setting('coordd.call', true) =
-      concat(statement_timestamp(), NEW.advances, NEW.name)`
+	loneCallMessage = refusal +
+		"the call protects only its own transaction; send BEGIN first or turn autocommit off"
+	callInWriteMessage = refusal + "the call does not protect a write that contains it; " +
+		"send BEGIN, then the call alone, and then the write"
 )
 
-// refuseLoneCallPostgreSQL returns the template of the statement that installs the trigger. Only
+// codePostgreSQL is an expression for the client's message without strings and comments. Migration
+// tools scan the patterns of this file, so these have no backslash, no comment and no colon.
+const codePostgreSQL = `regexp_replace(lower(coalesce(current_query(), '')),
+      '''[^'']*''|[$][a-z_]*[$].*[$][a-z_]*[$]|/[*]([^*]|[*]+[^*/])*[*]+/|[-][-][^' || chr(10) ||
+      ']*|[^!-~]', ' ', 'g')`
+
+// noteCallPostgreSQL is the end of the function. A function cannot see whether it is in a
+// transaction block, so it notes the time of its message for the trigger, which runs at the commit.
+//
+// The call is direct if no function of the user lies between it and the client's statement. A
+// command number above 0 in a transaction that has written nothing shows that a write has begun.
+const noteCallPostgreSQL = `
+  setting := set_config('coordd.call', message, true);
+  IF NOT direct THEN
+    setting := set_config('coordd.nested', message, true);
+  ELSIF first_write AND command > 0 AND read_committed THEN
+    setting := set_config('coordd.in_write', message, true);
+  END IF;`
+
+// refuseCallInWritePostgreSQL returns the statements that refuse a call inside a write, which has
+// taken its snapshot before the call waits for the former holder. That is harmless if the
+// transaction has the mark already, and above READ COMMITTED, where the server checks the snapshot.
+//
+// Within a transaction block, a running write leaves the same traces as an earlier one, so only the
+// text can tell them apart. It is examined once for each message, and passes in case of doubt.
+func (g *Guard) refuseCallInWritePostgreSQL() string {
+	name := strings.ToLower(unqualified(g.options.Table))
+	statement := `[^;]*[^;a-z0-9_]` + name + `"? *[(][^;]*`
+	return `
+  IF direct AND read_committed AND current_setting('coordd.call', true) IS DISTINCT FROM message
+      AND current_query() ~* 'insert|update|delete|merge' THEN
+    IF substring(` + codePostgreSQL + `, '` + statement + `')
+        ~ '^ *(with .*[()] *)?(insert +into|update|delete +from|merge +into)[ "]' THEN
+      IF NOT EXISTS (SELECT FROM {table}
+          WHERE name = lock_name AND inside = txid_current_if_assigned()) THEN
+        RAISE '` + callInWriteMessage + `'
+          USING ERRCODE = '` + LoneCallSQLState + `';
+      END IF;
+    END IF;
+  END IF;`
+}
+
+// checkCommitPostgreSQL returns the statement that creates the function of the deferred trigger. It
+// examines a transaction that ends with the message of a call without being told to: a procedure's
+// COMMIT shows in the context, and the client's only in the text.
+//
+// The locks of such a transaction show which tables it has used. Reads count only if they can have
+// followed the call, in a later statement of the message or of the user's function.
+func (g *Guard) checkCommitPostgreSQL() string {
+	return `CREATE OR REPLACE FUNCTION ` + g.helperName("_commit") + `() RETURNS trigger
+LANGUAGE plpgsql AS $$
+DECLARE
+  message text := statement_timestamp();
+  context text;
+  code text;
+  reads_count boolean;
+BEGIN
+  IF current_setting('coordd.call', true) IS DISTINCT FROM message THEN
+    RETURN NULL;
+  END IF;
+  GET DIAGNOSTICS context = PG_CONTEXT;
+  IF strpos(context, chr(10)) > 0 THEN
+    RETURN NULL;
+  END IF;
+  context := set_config('coordd.call', '', true);
+  code := ` + codePostgreSQL + `;
+  IF code ~ '(^|;) *(begin|start|commit|end|prepare +transaction|set +constraints)' THEN
+    RETURN NULL;
+  END IF;
+  reads_count := code ~ '[a-z].*;.*[a-z]';
+  IF NOT reads_count AND current_setting('coordd.in_write', true) = message THEN
+    RAISE '` + callInWriteMessage + `'
+      USING ERRCODE = '` + LoneCallSQLState + `';
+  END IF;
+  reads_count := reads_count OR current_setting('coordd.nested', true) = message;
+  IF NOT EXISTS (SELECT FROM pg_catalog.pg_locks
+      WHERE pid = pg_backend_pid() AND relation >= ` + firstUserOID + ` AND relation <> TG_RELID
+        AND relation NOT IN (SELECT indexrelid FROM pg_catalog.pg_index WHERE indrelid = TG_RELID)
+        AND mode <> 'SIReadLock'
+        AND (reads_count OR mode NOT IN ('AccessShareLock', 'RowShareLock'))) THEN
+    RAISE '` + loneCallMessage + `'
+      USING ERRCODE = '` + LoneCallSQLState + `';
+  END IF;
+  RETURN NULL;
+END
+$$`
+}
+
+// firstUserOID is the lowest identifier of an object outside PostgreSQL's catalog.
+const firstUserOID = "16384"
+
+// commitTriggerPostgreSQL returns the template of the statement that installs the trigger. Only
 // the function assigns to the column name, so the updates of the Go guard do not run it.
 //
 // The guarded transactions of all locks queue behind a CREATE TRIGGER that waits for an open one,
 // which under Keep may never end. So the wait is limited.
-func (g *Guard) refuseLoneCallPostgreSQL() string {
+func (g *Guard) commitTriggerPostgreSQL() string {
 	check := g.helperName("_commit")
-	return serialized(`CREATE OR REPLACE FUNCTION ` + check + `() RETURNS trigger
-LANGUAGE plpgsql AS $$
-BEGIN
-  IF ` + callWasLastPostgreSQL + ` THEN
-    IF ` + g.isLoneCall("current_setting('coordd.statement')") + ` THEN
-      RAISE '` + loneCallMessage + `'
-        USING ERRCODE = '` + LoneCallSQLState + `';
-    END IF;
-  END IF;
-  RETURN NULL;
-END
-$$;
-IF NOT EXISTS (SELECT FROM pg_trigger
+	return serialized(`IF NOT EXISTS (SELECT FROM pg_trigger
     WHERE tgrelid = '{table}'::regclass AND tgname = 'coordd_commit') THEN
   DECLARE
     old_timeout text := current_setting('lock_timeout');
@@ -95,30 +126,4 @@ IF NOT EXISTS (SELECT FROM pg_trigger
       'added, so a call in autocommit mode is not refused yet; run the migration again later';
   END;
 END IF`)
-}
-
-// refuseLoneCallMySQL returns the statements that refuse a lone call in MySQL or MariaDB. MySQL has
-// no variable in_transaction, but refuses to set session_track_gtids within a transaction, which
-// ends the block. An account always sees its own row of the process list. Unlike a SELECT, the SET
-// of a local variable does not replace the caller's statement there.
-func (g *Guard) refuseLoneCallMySQL(server Server) string {
-	condition, probe := "@@autocommit AND NOT @@in_transaction", ""
-	if server == ServerMySQL {
-		condition, probe = "@@autocommit", "SET SESSION session_track_gtids = @@session_track_gtids"
-		if g.options.Server != ServerMariaDB { // otherwise the whole function is in a comment
-			probe = ServerMySQL.onlyMySQL(probe)
-		}
-		probe += ";\n      "
-	}
-	return `
-    IF ` + condition + ` THEN BEGIN
-      DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;
-      ` + probe + `SET lone = (SELECT ` + g.isLoneCall("info") + `
-        FROM information_schema.processlist
-        WHERE id = connection_id() AND length(info) < ` + maxLoneCallBytes + `);
-    END; END IF;
-    IF lone THEN
-      SIGNAL SQLSTATE '` + LoneCallSQLState + `' SET MESSAGE_TEXT =
-        '` + loneCallMessage + `';
-    END IF;`
 }

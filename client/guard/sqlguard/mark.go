@@ -11,6 +11,9 @@ import (
 
 // statements are what is said about a mark. Arguments are the token, then the lock's name.
 type statements struct {
+	// These begin a transaction in MySQL and MariaDB. They set its label and its idle timeout.
+	opening, openingShared []string
+
 	// These run first, unless they are empty. They wait for a turn at the mark where row locks are
 	// not granted in order, and name the lock for RequireAnyMark.
 	queue, queueShared string
@@ -47,16 +50,24 @@ func markStatements(d *dialect, options Options) statements {
 		outside = ", inside = NULL"
 	}
 	var queue, queueShared string
-	if d == PostgreSQL.dialect {
-		key := queueKey(table, one)
-		queue = "SELECT pg_advisory_xact_lock(" + key + "), " + setLabel +
+	var opening, openingShared []string
+	switch d {
+	case PostgreSQL.dialect:
+		key, settings := queueKey(table, one), setLabel
+		if options.CallIdleTimeout >= 0 {
+			settings += ", " + options.timeoutsPostgreSQL()
+		}
+		queue = "SELECT pg_advisory_xact_lock(" + key + "), " + settings +
 			", set_config('" + lockSetting + "', " + one + ", true)"
-		queueShared = "SELECT pg_advisory_xact_lock_shared(" + key + "), " + setLabel
+		queueShared = "SELECT pg_advisory_xact_lock_shared(" + key + "), " + settings
+	case MySQL.dialect:
+		opening, openingShared = options.openingMySQL(false), options.openingMySQL(!options.Triggers)
 	}
 	if d == MySQL.dialect && options.Triggers {
 		queue = "SET " + lockVariable + " = " + one
 	}
 	return statements{
+		opening: opening, openingShared: openingShared,
 		queue: queue, queueShared: queueShared,
 
 		advance: advance(inside),
@@ -102,14 +113,15 @@ var errOvertaken = errors.New("another transaction advanced it first")
 // [Guard.Prepare]. Prefer [Guard.Run], which cannot be called too late. A transaction that was begun here is not retried, and a trigger of [Guard.RequireMark] recognises it
 // in PostgreSQL only. Advance cannot notice if the transaction ends early; see [Work].
 func (g *Guard) Advance(ctx context.Context, tx *sql.Tx, fence guard.Fence) error {
-	return g.options.Verify.Explain(ctx, eachName(fence, func(one guard.Fence) error {
+	advance := func(ctx context.Context, tx *sql.Tx, one guard.Fence) error {
 		err := g.advanceWith(ctx, tx, one, g.mark.outside)
 		if errors.Is(err, errNoMark) {
 			return fmt.Errorf("lock %q had no mark in table %s; call Prepare for it before the "+
 				"transaction begins", one.Lock(), g.options.Table)
 		}
 		return err
-	}))
+	}
+	return g.options.Verify.Explain(ctx, admission{g.mark.opening, advance}.each(ctx, tx, fence))
 }
 
 // eachName calls do for each name of a fence in the order of guard.Fence.Split, up to the first

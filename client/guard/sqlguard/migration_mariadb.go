@@ -2,38 +2,34 @@ package sqlguard
 
 import "strings"
 
-// installMariaDB returns the template of a block's body that creates or replaces the function in
-// MariaDB. The function is sent as a string, because a block cannot contain CREATE FUNCTION, and a
-// server without innodb_snapshot_isolation cannot parse a function that sets it.
+// installMariaDB returns the template of a block's body that creates or replaces the procedure in
+// MariaDB. The procedure is sent as a string, because a block cannot contain CREATE PROCEDURE, and
+// a server without innodb_snapshot_isolation cannot parse a procedure that sets it.
 func (g *Guard) installMariaDB() string {
-	text := func(check SnapshotCheck) string {
-		return g.dialect.text(g.functionMySQL(ServerMariaDB, check))
+	text := func(serverChecks bool) string {
+		return g.dialect.text(g.guardMySQL(ServerMariaDB, serverChecks))
 	}
-	check := g.options.SnapshotCheck
-	definition, otherwise := text(g.newSnapshotCheck()), "ELSE"
-	if check == "" || check == SnapshotCheckIsolation {
-		definition = "if(server_checks,\n" + text(snapshotCheckServer) + ",\n" + definition + ")"
+	requirePrivileges := ""
+	if g.options.Server != "" {
+		requirePrivileges = "\n  " + writeNothingMySQL + ";"
 	}
-	if check == "" && !g.options.ReplaceFunction {
-		otherwise = "ELSEIF server_checks THEN"
-	}
-	return `DECLARE server_checks bool DEFAULT EXISTS (
+	return `DECLARE definition text CHARACTER SET utf8mb4 DEFAULT if(EXISTS (
   SELECT 1 FROM information_schema.global_variables
-  WHERE variable_name = 'INNODB_SNAPSHOT_ISOLATION');
-DECLARE definition text CHARACTER SET utf8mb4 DEFAULT ` + definition + `;
+  WHERE variable_name = 'INNODB_SNAPSHOT_ISOLATION'),
+` + text(true) + ",\n" + text(false) + `);
 ` + g.keepTriggersWorkingMySQL() + `;
-IF NOT ` + g.installedMySQL("true") + ` THEN
-  EXECUTE IMMEDIATE concat('CREATE FUNCTION IF NOT EXISTS ', definition);
-` + otherwise + " " + g.replaceMariaDB() + `;
+IF NOT ` + g.installedMySQL("PROCEDURE", "true") + ` THEN` + requirePrivileges + `
+  EXECUTE IMMEDIATE concat('CREATE PROCEDURE IF NOT EXISTS ', definition);
+ELSE ` + g.replaceMariaDB() + `;
 END IF;`
 }
 
-// replaceMariaDB returns the template of a block that replaces the function with the variable
-// definition. CREATE OR REPLACE drops the function before it checks that the account may create
-// one, so the block first creates probeMySQL. Its name is unique, because migrations run at once.
+// replaceMariaDB returns the template of a block that replaces the procedure with the variable
+// definition, if the new one would work. To find out, it first creates probeMySQL, whose name is
+// unique because migrations run at once.
 //
 // Without automatic_sp_privileges, an account may be unable to call or drop the probe. The block
-// then tests the session's privileges, and needs the probe only if the binary log may refuse it.
+// then tests the session's privileges.
 func (g *Guard) replaceMariaDB() string {
 	var ifRefused, ifUnusable string
 	switch {
@@ -41,10 +37,10 @@ func (g *Guard) replaceMariaDB() string {
 		ifUnusable = `
   ELSE
     SIGNAL SQLSTATE '42000' SET MESSAGE_TEXT = 'coordd: ` + lacksTablePrivileges + `';`
-	case g.options.SnapshotCheck == "" && g.options.CallIdleTimeout == 0:
-		// The installed function contradicts no option, so a program can start with it.
+	case g.options.CallIdleTimeout == 0:
+		// The installed procedure contradicts no option, so a program can start with it.
 		ifRefused = `
-  DECLARE EXIT HANDLER FOR 1370, 1419 BEGIN END;`
+  DECLARE EXIT HANDLER FOR 1370 BEGIN END;`
 	}
 	return `BEGIN
   DECLARE may_drop bool DEFAULT true;
@@ -53,27 +49,25 @@ func (g *Guard) replaceMariaDB() string {
   SET @coordd_usable = NULL;
   IF NOT @@automatic_sp_privileges THEN BEGIN
     DECLARE EXIT HANDLER FOR 1370 SET may_drop = false;
-    EXECUTE IMMEDIATE concat('DROP FUNCTION IF EXISTS ', probe);
+    EXECUTE IMMEDIATE concat('DROP PROCEDURE IF EXISTS ', probe);
   END; END IF;
-  IF may_drop OR @@log_bin AND NOT @@log_bin_trust_function_creators THEN
-    EXECUTE IMMEDIATE concat('CREATE FUNCTION ', probe, '` + probeMySQL + `');
+  IF may_drop THEN
+    EXECUTE IMMEDIATE concat('CREATE PROCEDURE ', probe, '` + probeMySQL + `');
     BEGIN
       DECLARE EXIT HANDLER FOR 1370 SET @coordd_usable = if(@@automatic_sp_privileges, false, NULL);
       DECLARE EXIT HANDLER FOR SQLEXCEPTION SET @coordd_usable = true;
-      EXECUTE IMMEDIATE concat('SET @coordd_usable = ', probe, '()');
+      EXECUTE IMMEDIATE concat('CALL ', probe, '()');
     END;
-    IF may_drop THEN
-      EXECUTE IMMEDIATE concat('DROP FUNCTION ', probe);
-    END IF;
+    EXECUTE IMMEDIATE concat('DROP PROCEDURE ', probe);
   END IF;
   IF @coordd_usable IS NULL THEN BEGIN
     DECLARE EXIT HANDLER FOR 1142, 1143, 1370 SET @coordd_usable = false;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION SET @coordd_usable = true;
     EXECUTE IMMEDIATE '` + writeNothingMySQL + `';
-    EXECUTE IMMEDIATE 'SET @coordd_usable = if(false, {table}(NULL, NULL), true)';
+    EXECUTE IMMEDIATE 'CALL {table}(NULL, NULL)';
   END; END IF;
   IF @coordd_usable THEN
-    EXECUTE IMMEDIATE concat('CREATE OR REPLACE FUNCTION ', definition);` + ifUnusable + `
+    EXECUTE IMMEDIATE concat('CREATE OR REPLACE PROCEDURE ', definition);` + ifUnusable + `
   END IF;
 END`
 }

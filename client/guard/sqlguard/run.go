@@ -36,22 +36,23 @@ type Work func(ctx context.Context, tx *sql.Tx) error
 //   - a *[UnknownError] that wraps [ErrTransactionEnded] when work ended the transaction;
 //   - work's own error, or the database's: nothing was written.
 //
-// Transactions of one lock come one after the other, and the next one waits while work runs. A process that is stopped meanwhile makes all others wait until the database ends its connection;
-// give the database a limit for idle transactions. To have work end with the lock, pass the context of the held lock.
+// Transactions of one lock come one after the other, and the next one waits while work runs. If the
+// process is stopped meanwhile, the database ends its transaction; see [Options.CallIdleTimeout].
+// To have work end with the lock, pass the context of the held lock.
 func (g *Guard) Run(ctx context.Context, db DB, fence guard.Fence, work Work) error {
-	return g.guarded(ctx, db, fence, g.advance, work)
+	return g.guarded(ctx, db, fence, g.advancing(), work)
 }
 
 // RunCurrent does work in a transaction by the rule "equals current": the mark must be exactly the fence's token. The holder must have called [Guard.Enter] since it was granted the lock, or the error
 // is a *[guard.NotEnteredError]. Transactions of the same holder do not wait for each other, except in SQLite or with [Options.Triggers]; a successor's Enter waits for all
 // of them. The other errors are those of Run.
 func (g *Guard) RunCurrent(ctx context.Context, db DB, fence guard.Fence, work Work) error {
-	return g.guarded(ctx, db, fence, g.confirm, work)
+	return g.guarded(ctx, db, fence, g.confirming(), work)
 }
 
 // Enter sets the mark of a lock that was just granted, so that from now on every older token is refused, before the new holder has written anything. The errors are those of Run.
 func (g *Guard) Enter(ctx context.Context, db DB, fence guard.Fence) error {
-	return g.entering().guarded(ctx, db, fence, g.advance, nil)
+	return g.entering().guarded(ctx, db, fence, g.advancing(), nil)
 }
 
 // entering returns the guard for a transaction that only advances the mark. Above READ COMMITTED,
@@ -78,12 +79,23 @@ func (g *Guard) Hold(ctx context.Context, db DB, fence guard.Fence) (release fun
 // only be seen by looking.
 type UnknownError = guard.UnknownError
 
-// admission is the first statement of a guarded transaction.
-type admission func(context.Context, *sql.Tx, guard.Fence) error
+// admission is the beginning of a guarded transaction.
+type admission struct {
+	opening []string                                          // run once
+	admit   func(context.Context, *sql.Tx, guard.Fence) error // called for each name
+}
+
+func (g *Guard) advancing() admission  { return admission{g.mark.opening, g.advance} }
+func (g *Guard) confirming() admission { return admission{g.mark.openingShared, g.confirm} }
 
 // each admits a transaction for every name of a fence.
 func (a admission) each(ctx context.Context, tx *sql.Tx, fence guard.Fence) error {
-	return eachName(fence, func(one guard.Fence) error { return a(ctx, tx, one) })
+	for _, statement := range a.opening {
+		if _, err := tx.ExecContext(ctx, statement); err != nil {
+			return fmt.Errorf("preparing the transaction under %v: %w", fence, err)
+		}
+	}
+	return eachName(fence, func(one guard.Fence) error { return a.admit(ctx, tx, one) })
 }
 
 // guarded runs work in an admitted transaction, with retries. work is nil for Enter.

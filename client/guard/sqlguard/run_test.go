@@ -33,6 +33,7 @@ func fence(t *testing.T, token uint64) guard.Fence {
 
 func marks(t *testing.T, options sqlguard.Options) *sqlguard.Guard {
 	t.Helper()
+	options.CallIdleTimeout = -1 // test/guard tests the timeouts on real servers
 	made, err := sqlguard.New(sqlguard.PostgreSQL, options)
 	if err != nil {
 		t.Fatal(err)

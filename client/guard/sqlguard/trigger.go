@@ -72,9 +72,9 @@ func (g *Guard) RowTriggerWithKey(table, column string, key ...string) ([]string
 // that forgot the guard gets an error instead of doing harm. Guards must have [Options.Triggers].
 // As for running the statements again, see [Guard.RowTrigger].
 //
-// A call of the function of [Guard.Migration] passes too. MySQL identifies its transaction through
+// The call of [Guard.Migration] passes too. MySQL identifies its transaction through
 // performance_schema.events_transactions_current. If that is off, or the account that created the
-// function and the triggers may not read it, the triggers check only that the last call for the
+// procedure and the triggers may not read it, the triggers check only that the last call for the
 // lock came from the same connection. In MySQL and MariaDB, the statements also alter the table of
 // marks.
 //
@@ -93,7 +93,7 @@ func (g *Guard) RequireMark(table, lock string) ([]string, error) {
 // The statements replace those of RequireMark for the table, and vice versa.
 //
 // In MySQL and MariaDB, the triggers refuse Go guards older than 0.6, so upgrade those first. The
-// first statement fails if the function is that old; see [Options.ReplaceFunction].
+// first statement fails if a function of such a release is installed.
 func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 	switch g.dialect {
 	case PostgreSQL.dialect:

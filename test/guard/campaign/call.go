@@ -22,7 +22,7 @@ type habits struct {
 	mistake    mistake
 }
 
-// mistake is a way to write without a valid call. The function refuses a call in autocommit mode,
+// mistake is a way to write without a valid call. The guard refuses a call in autocommit mode,
 // and only triggers refuse the others. A holder makes it in the first attempt of each write.
 type mistake int
 
@@ -168,8 +168,11 @@ func undone(ctx context.Context, tx *sql.Tx, do func() error) error {
 }
 
 func (d *database) call(ctx context.Context, db sqlguard.Querier, fence guard.Fence) error {
-	query := d.rebind("SELECT coordd_fence(?, ?)")
-	err := db.QueryRowContext(ctx, query, fence.Lock(), int64(fence.Token())).Scan(new(int64))
+	query := "SELECT coordd_fence($1, $2)"
+	if d.dialect == sqlguard.MySQL {
+		query = "CALL coordd_fence(?, ?)"
+	}
+	_, err := db.ExecContext(ctx, query, fence.Lock(), int64(fence.Token()))
 	if err != nil && strings.Contains(err.Error(), sqlguard.StaleSQLState) {
 		return fmt.Errorf("%w: %w", guard.ErrStale, err)
 	}
@@ -179,7 +182,7 @@ func (d *database) call(ctx context.Context, db sqlguard.Querier, fence guard.Fe
 // runtimeRole is the role of all holders on a server. It owns nothing.
 const runtimeRole = "holder"
 
-// installCall creates the function, the tables that only its callers use, and the runtime role.
+// installCall creates the guard, the tables that only its callers use, and the runtime role.
 func installCall(ctx context.Context, dialect sqlguard.Dialect, db *sql.DB) error {
 	marks, err := sqlguard.New(dialect, sqlguard.Options{})
 	if err != nil {
@@ -199,7 +202,7 @@ func installCall(ctx context.Context, dialect sqlguard.Dialect, db *sql.DB) erro
 	if dialect == sqlguard.PostgreSQL {
 		grant("USAGE ON ALL SEQUENCES IN SCHEMA public")
 	} else {
-		grant("EXECUTE ON FUNCTION coordd_fence")
+		grant("EXECUTE ON PROCEDURE coordd_fence")
 	}
 	return executeAll(ctx, db, statements)
 }

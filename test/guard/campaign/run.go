@@ -76,7 +76,7 @@ var targets = map[string]func(context.Context, Options) (*target, error){
 			servers.MariaDBAt(server.Address)+"&interpolateParams=true&idle_transaction_timeout=1", 48)
 	},
 	"mysql": func(ctx context.Context, o Options) (*target, error) {
-		server, err := servers.StartMySQL(ctx, o.Group, o.Folder, servers.ReadCommitted)
+		server, err := servers.StartMySQL(ctx, o.Group, o.Folder)
 		if err != nil {
 			return nil, err
 		}

@@ -53,13 +53,13 @@ func TestRuntimeRoleUsesOwnersMarks(t *testing.T) {
 	})
 }
 
-// MySQL drops the grants of a function with it, and a function stops working without its definer.
+// MySQL drops the grants of a procedure with it, and a procedure stops working without its definer.
 func TestUpgradeKeepsGrantsAndReplacesDefiner(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
 		former, web := b.newUser(), b.newUser()
 		execute(b.T, b.db, "GRANT ALL ON *.* TO "+former)
 		b.as(former).migrate(b.marks.Migration(), func(string) {})
-		execute(b.T, b.db, "GRANT EXECUTE ON FUNCTION coordd_fence TO "+web,
+		execute(b.T, b.db, "GRANT EXECUTE ON PROCEDURE coordd_fence TO "+web,
 			"GRANT SELECT, UPDATE ON accounts TO "+web, "DROP USER "+former)
 		if b.as(web).depositByCall("accounts", 34) == nil {
 			b.Fatal("the call works without its definer")
@@ -71,29 +71,25 @@ func TestUpgradeKeepsGrantsAndReplacesDefiner(t *testing.T) {
 	})
 }
 
-// The owner of a schema cannot read the grants on a function, and so could not restore them.
+// The owner of a schema cannot read the grants on a routine, and so could not restore them.
 func TestOwnersMigrationKeepsGrants(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		owner, web := b.newUser(), b.newUser()
-		execute(b.T, b.db, "GRANT ALL ON * TO "+owner, "SET GLOBAL log_bin_trust_function_creators = 1")
-		defer execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
+		execute(b.T, b.db, "GRANT ALL ON * TO "+owner, "GRANT SELECT ON * TO "+web)
 		b.as(owner).install(release)
-		execute(b.T, b.db, "GRANT EXECUTE ON FUNCTION coordd_fence TO "+web, "GRANT SELECT ON * TO "+web)
-		running := b.as(web)
-		migrating := b.as(owner)
-		for _, statement := range b.marks.Migration() {
-			if err := migrating.try([]string{statement}); !advisesReplacement(err) {
-				b.must(err)
-			}
-			tx := running.begin(running.db)
-			const call = "SELECT coordd_fence('accounts', 34)" // 0.5 refuses this account a prepared one
-			b.must(tx.QueryRowContext(b.Context(), call).Scan(new(int)))
-			b.must(tx.Commit())
+		kind, call := "FUNCTION", plainCall // 0.5 refuses this account a prepared call
+		if release == "current" {
+			kind, call = "PROCEDURE", mySQLCall
 		}
+		execute(b.T, b.db, "GRANT EXECUTE ON "+kind+" coordd_fence TO "+web)
+		running := b.as(web)
+		b.as(owner).migrate(b.marks.Migration(), func(string) {
+			running.migrate([]string{"BEGIN", call, "COMMIT"}, func(string) {})
+		})
 	})
 }
 
-// The owner of a schema cannot read the text of a function that an administrator has installed.
+// The owner of a schema cannot read the text of a procedure that an administrator has installed.
 func TestOwnerAddsTriggersToAnotherAccountsFunction(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
 		owner := b.newUser()
@@ -105,24 +101,6 @@ func TestOwnerAddsTriggersToAnotherAccountsFunction(t *testing.T) {
 		execute(b.T, b.db, b.marks.Migration()...)
 		b.as(owner).requireAnyMark()
 		b.must(b.as(owner).depositByCall("accounts", 34))
-	})
-}
-
-// With a binary log, an ordinary account may drop a function but not create one.
-func TestRefusedUpgradeKeepsFunction(t *testing.T) {
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-		if b.engine.mariaDB() {
-			return // this server has no binary log; TestMigrationTable starts one that has
-		}
-		user := b.newUser()
-		execute(b.T, b.db, "GRANT ALL ON * TO "+user, "SET GLOBAL log_bin_trust_function_creators = 1")
-		ordinary := b.as(user)
-		ordinary.migrate(b.marks.Migration(), func(string) {})
-		execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
-		if ordinary.try(b.replacement()) == nil {
-			b.Fatal("the migration was not refused")
-		}
-		b.must(b.depositByCall("accounts", 34))
 	})
 }
 
@@ -156,6 +134,7 @@ func (b *bench) wantGuardWithoutPerformanceSchema() {
 	b.migrate(b.marks.Migration(), func(string) {})
 	b.must(b.depositByCall("accounts", 34))
 	b.wantStaleCode(b.depositByCall("accounts", 33))
+	execute(b.T, b.beginAt(levels{repeatableRead, repeatableRead}), mySQLCall, mySQLCall, "COMMIT")
 	b.requireAnyMark()
 	conn, err := b.db.Conn(b.Context())
 	b.must(err)

@@ -43,11 +43,30 @@ func (b *bench) call(db sqlguard.Querier, name, token any) error {
 		_, err := db.ExecContext(b.Context(), insert, name, token)
 		return err
 	}
+	if b.engine.dialect == sqlguard.MySQL && !b.selects {
+		_, err := db.ExecContext(b.Context(), "CALL coordd_fence(?, ?)", name, token)
+		return err
+	}
 	query := "SELECT coordd_fence(?, ?)"
 	if b.engine.dialect == sqlguard.PostgreSQL {
 		query = "SELECT coordd_fence($1, $2)"
 	}
 	return db.QueryRowContext(b.Context(), query, name, token).Scan(new(int64))
+}
+
+// oldProgram returns a bench that makes the call as programs of release 0.14 and older do.
+func (b *bench) oldProgram() *bench {
+	old := *b
+	old.selects = true
+	return &old
+}
+
+// statement returns the statement that makes a call, which is given with its arguments.
+func (b *bench) statement(call string) string {
+	if b.engine.dialect == sqlguard.MySQL {
+		return "CALL " + call
+	}
+	return "SELECT " + call
 }
 
 // depositByCall is deposit as a program in another language does it, without retries.
@@ -120,7 +139,13 @@ func TestFunctionChecksItsArguments(t *testing.T) {
 				b.Errorf("the name %q: got %v", name, err)
 			}
 		}
-		for i, name := range []string{"job", "Job", "job ", `jo'b"\`, "%", "作業", longest} {
+		if b.engine.dialect == sqlguard.MySQL {
+			for i, name := range []string{"job\x00", "job\xff", "job\xfe"} {
+				b.must(b.callAlone(b.db, []byte(name), 40-i))
+				b.wantStaleCode(b.callAlone(b.db, []byte(name), 39-i))
+			}
+		}
+		for i, name := range []string{"job", "Job", "job ", `jo'b"\`, "%", "作業", "job\njob", longest} {
 			token := uint64(20 - i)
 			b.must(b.callAlone(b.db, name, fmt.Sprint(token))) // as text, as from a shell
 			b.wantStale(b.marks.Enter(b.Context(), b.db, fence(b, name, token-1)), token)

@@ -16,6 +16,7 @@ func isLoneCall(err error) bool {
 
 const (
 	plainCall  = "SELECT coordd_fence('accounts', 34)"
+	mySQLCall  = "CALL coordd_fence('accounts', 34)"
 	plainWrite = "UPDATE accounts SET balance = balance + 1 WHERE id = 1"
 )
 
@@ -40,38 +41,56 @@ func eachApplication(t *testing.T, test func(owner, b *bench)) {
 	})
 }
 
+var postgreSQL = []sqlguard.Dialect{sqlguard.PostgreSQL}
+
+// userRoutines are functions and procedures of an application that contain the call.
+var userRoutines = map[sqlguard.Dialect][]string{
+	sqlguard.PostgreSQL: {
+		"CREATE FUNCTION pay() RETURNS void LANGUAGE sql AS $$" + plainCall + "; " + plainWrite + "$$",
+		"CREATE FUNCTION look() RETURNS int LANGUAGE sql AS $$" + plainCall +
+			"; SELECT balance FROM accounts$$",
+		"CREATE FUNCTION wrapper() RETURNS void LANGUAGE plpgsql AS $$ BEGIN " +
+			"PERFORM coordd_fence('accounts', 34); END $$",
+		"CREATE FUNCTION strict_wrapper() RETURNS void LANGUAGE sql AS $$" + plainCall +
+			"; SET CONSTRAINTS ALL IMMEDIATE$$",
+		"CREATE PROCEDURE payment() LANGUAGE plpgsql AS $$ BEGIN PERFORM wrapper(); COMMIT; " +
+			"PERFORM wrapper(); " + plainWrite + "; COMMIT; END $$",
+	},
+	sqlguard.MySQL: {
+		"CREATE FUNCTION pay() RETURNS int DETERMINISTIC BEGIN " + mySQLCall + "; " + plainWrite +
+			"; RETURN 1; END",
+		"CREATE PROCEDURE wrapper() " + mySQLCall,
+		"CREATE PROCEDURE payment() BEGIN START TRANSACTION; " + mySQLCall + "; " + plainWrite +
+			"; COMMIT; END",
+	},
+}
+
 func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 	eachApplication(t, func(owner, b *bench) {
-		forms := []string{
-			plainCall, "\n\tselect\r\n COORDD_FENCE ( 'accounts' , '34' ) ;\n",
-			"/* app='shop' */ " + plainCall + " AS token -- the guard",
-			"-- name: Fence :one\n" + plainCall + " token LIMIT 1",
-			"SELECT coordd_fence(cast(concat('it''s; (', 1) AS char(20)), 34)",
-			"SELECT coordd_fence('作業', 34), coordd_fence('accounts', 34)",
-			"SELECT coordd_fence('" + strings.Repeat("x", 512) + "', 34)",
-			plainCall + strings.Repeat(" ", 4095-len(plainCall)-1) + "x",
-			plainCall + " > 0", plainCall + "='34' AS ok", plainCall + " IS NOT NULL",
-			"SELECT (coordd_fence('accounts', 34) <> 0) AS ok, (coordd_fence('other', 34))",
-			"SELECT CAST(coordd_fence('accounts', 34) AS char) AS token",
-		}
+		execute(b.T, owner.db, userRoutines[b.engine.dialect]...)
+		forms := []string{mySQLCall, "CALL wrapper()", `CALL coordd_fence('O\'Brien', 34)`}
 		if b.engine.dialect == sqlguard.PostgreSQL {
-			forms = append(forms, `SELECT * FROM public."coordd_fence"('accounts', 34) AS "result"`,
-				"SELECT coordd_fence(lock_name => ('a'::text), lock_token => ('34'::int8))::text",
-				"SELECT 1 FROM coordd_fence('accounts', 34)", plainCall+" = '34'::int8",
-				"SELECT 1 WHERE coordd_fence('accounts', 34) > 0")
-		} else {
-			forms = append(forms, "SELECT `coordd_fence`(_utf8mb4'accounts', 34) AS `t` FROM dual")
+			forms = []string{
+				plainCall, plainCall + ";", "/* app='shop'; commit */ " + plainCall + " -- ; commit",
+				plainCall + strings.Repeat(" ", 40000) + "x",
+				"SELECT coordd_fence('a; commit', 34), coordd_fence('accounts', 34)",
+				plainCall + "; SELECT coordd_fence('other', 34)",
+				"SELECT coordd_fence(name, 34) FROM unnest(ARRAY['accounts', 'other']) AS name",
+				"SELECT coordd_fence('account' || id, 34) FROM accounts",
+				"SELECT * FROM (" + plainCall + ") AS s LIMIT 2",
+				"WITH f AS (" + plainCall + ") SELECT * FROM f", "SELECT wrapper()",
+				"DO $$ BEGIN FOR i IN 1..2 LOOP PERFORM coordd_fence('accounts', 34); END LOOP; END; $$",
+			}
 		}
 		b.must(b.callAlone(b.db, "accounts", 33))
 		for _, form := range forms {
-			if err := b.db.QueryRowContext(b.Context(), form).Scan(columnsOf(form)...); !isLoneCall(err) {
+			if err := b.try([]string{form}); !isLoneCall(err) {
 				b.Errorf("%.80q: got %v", form, err)
 			}
 		}
 		if err := b.call(b.db, "accounts", 34); !isLoneCall(err) {
 			b.Errorf("with parameters: got %v", err)
 		}
-		b.wantStaleCode(b.call(b.db, "accounts", 32))
 		if got := owner.mark("accounts"); got != 33 {
 			b.Errorf("a refused call left the mark %d", got)
 		}
@@ -79,55 +98,73 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 	})
 }
 
-// columnsOf returns a destination for each call in a query.
-func columnsOf(query string) (columns []any) {
-	for range strings.Count(strings.ToLower(query), "coordd_fence") {
-		columns = append(columns, new(string))
-	}
-	return columns
+// Such a write has taken its snapshot before the call waits for the former holder.
+func TestCallInsideWriteFails(t *testing.T) {
+	eachServer(t, postgreSQL, sqlguard.Options{}, func(b *bench) {
+		const called = "coordd_fence('accounts', 34) > 0"
+		const insert = "INSERT INTO accounts SELECT 3, 0 WHERE "
+		conn, err := b.db.Conn(b.Context())
+		b.must(err)
+		defer func() { _ = conn.Close() }()
+		execute(b.T, conn, append(b.marks.Migration(), "PREPARE write AS "+insert+called)...)
+		if _, err := conn.ExecContext(b.Context(), "EXECUTE write"); !isLoneCall(err) {
+			b.Errorf("a prepared write: got %v", err)
+		}
+		for _, write := range []string{
+			insert + "';' <> '' AND " + called, "/* it's; */ -- größe\n" + plainWrite + " AND " + called,
+			"DELETE FROM accounts WHERE " + called, plainWrite + " RETURNING " + called,
+			"WITH f AS (" + plainCall + ") " + insert + "EXISTS (SELECT FROM f)",
+			"WITH w AS (" + insert + called + " RETURNING id) SELECT * FROM w",
+			"SELECT 1; " + insert + called + "; COMMIT",
+		} {
+			for _, before := range [][]string{
+				nil, {"BEGIN"}, {"BEGIN", plainWrite}, {"BEGIN", "SELECT coordd_fence('other', 34)"},
+			} {
+				execute(b.T, conn, before...)
+				_, err := conn.ExecContext(b.Context(), write)
+				if !isLoneCall(err) || !strings.Contains(err.Error(), "the call alone") {
+					b.Errorf("%q after %q: got %v", write, before, err)
+				}
+				execute(b.T, conn, "ROLLBACK")
+			}
+			execute(b.T, conn, "BEGIN", plainCall, write, "ROLLBACK", "DELETE FROM accounts WHERE id = 3",
+				"BEGIN ISOLATION LEVEL REPEATABLE READ", write, "ROLLBACK",
+				"DELETE FROM accounts WHERE id = 3")
+		}
+	})
 }
 
 func TestCorrectCallsAreNotRefused(t *testing.T) {
 	eachApplication(t, func(owner, b *bench) {
-		const twice = plainCall + ", coordd_fence('accounts', 34), coordd_fence('other', 34)"
+		execute(b.T, owner.db, userRoutines[b.engine.dialect]...)
+		call := b.statement("coordd_fence('accounts', 34)")
+		other := b.statement("coordd_fence(') update ', 35)")
+		const noRows = "UPDATE accounts SET balance = 0 WHERE id = 9"
 		uses := [][]string{
-			{"BEGIN", plainCall, plainWrite, "COMMIT"},
-			{"BEGIN", plainCall, "COMMIT"},
-			{"BEGIN", "SAVEPOINT s", twice, "RELEASE SAVEPOINT s", "COMMIT"},
-			{plainWrite + " AND coordd_fence('accounts', 34) > 0"},
-			{plainWrite + " AND (" + plainCall + ") > 0"},
+			{"BEGIN", call, plainWrite, "COMMIT"},
+			{"BEGIN", call, "COMMIT"},
+			{"BEGIN", "SAVEPOINT s", call, call, other, "RELEASE SAVEPOINT s", "COMMIT"},
+			{"BEGIN", noRows, "/* update x */ " + other, plainWrite, call, "COMMIT"},
 			{"SELECT pay()"},
-			{plainCall + ", pay()"},
-			{"BEGIN", plainCall + " > 0", plainWrite, "COMMIT"},
-			{plainCall + " > 0 AND pay() IS NULL"},
-			{plainCall + " > length(concat(pay()))"},
-			{plainCall + " > 0 FROM accounts"},
-			{"SELECT " + strings.Repeat("coordd_fence('accounts', 34) > 10, ", 64) + "pay()"},
-			{"SELECT pay() /* " + plainCall + " */"},
-			{"SELECT balance FROM accounts WHERE coordd_fence('accounts', 34) > 0"},
+			{"BEGIN", "SELECT pay()", "COMMIT"},
 			{"CALL payment()"},
 		}
 		if b.engine.dialect == sqlguard.PostgreSQL {
-			execute(b.T, owner.db,
-				"CREATE FUNCTION pay() RETURNS void LANGUAGE sql AS $$"+plainCall+"; "+plainWrite+"$$",
-				"CREATE PROCEDURE payment() LANGUAGE plpgsql AS $$ BEGIN "+
-					"PERFORM coordd_fence('accounts', 34); "+plainWrite+"; COMMIT; END $$")
 			uses = append(uses, [][]string{
-				{plainCall + "; " + plainWrite}, {"BEGIN; " + plainCall + "; COMMIT"},
-				{plainCall + strings.Repeat(" ", 40000) + "; " + plainWrite},
+				{call + "; " + plainWrite}, {call + "; SELECT * FROM accounts"}, {"SELECT look()"},
+				{noRows + "; " + call + "; " + plainWrite}, {call + ", pay()"},
+				{"BEGIN; " + call + "; COMMIT"}, {"BEGIN", call + "; -- it's größer\nEND"},
+				{"BEGIN", noRows, "WITH f AS (" + other + ") SELECT * FROM f", "COMMIT"},
+				{call + strings.Repeat(" ", 40000) + "; " + plainWrite},
 				{"SELECT coordd_fence($$it's$$, 34); " + plainWrite + " AND ($$'$$ <> '')"},
-				{"BEGIN", "SET CONSTRAINTS ALL IMMEDIATE", twice, plainWrite, "COMMIT"},
-				{"BEGIN", plainCall, "SET CONSTRAINTS ALL IMMEDIATE", "COMMIT AND CHAIN", "COMMIT"},
+				{"BEGIN", "SET CONSTRAINTS ALL IMMEDIATE", call + "; " + other, plainWrite, "COMMIT"},
+				{"BEGIN", call + "; SET CONSTRAINTS ALL IMMEDIATE", "COMMIT AND CHAIN", "COMMIT"},
+				{"BEGIN", "SELECT strict_wrapper()", plainWrite, "COMMIT"},
 			}...)
 		} else {
-			execute(b.T, owner.db, "CREATE FUNCTION pay() RETURNS int DETERMINISTIC BEGIN "+
-				plainCall+" INTO @token; SET @token = coordd_fence('accounts', 34); "+
-				plainWrite+"; RETURN 1; END",
-				"CREATE PROCEDURE payment() BEGIN START TRANSACTION; "+
-					plainCall+"; "+plainWrite+"; COMMIT; END")
 			uses = append(uses, [][]string{
-				{"SET autocommit = 0", plainCall, plainWrite, "COMMIT", plainCall, "SET autocommit = 1"},
-				{"XA START 'x'", plainCall, plainWrite, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"},
+				{"SET autocommit = 0", call, plainWrite, "COMMIT", call, "SET autocommit = 1"},
+				{"XA START 'x'", call, plainWrite, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"},
 			}...)
 		}
 		for _, use := range uses {
@@ -182,6 +219,12 @@ func TestLoneCallInEachProtocolOfPostgreSQL(t *testing.T) {
 			last.Queue(plainWrite)
 			last.Queue(call, 34)
 			b.must(errors.Join(conn.SendBatch(ctx, &first).Close(), conn.SendBatch(ctx, &last).Close()))
+			var lone pgx.Batch
+			lone.Queue(call, 34)
+			lone.Queue(call, 34)
+			if err := conn.SendBatch(ctx, &lone).Close(); !isLoneCall(err) {
+				b.Errorf("%s, a batch of calls: got %v", mode, err)
+			}
 			if _, err := conn.Exec(ctx, call, 34); !isLoneCall(err) {
 				b.Errorf("%s: got %v", mode, err)
 			}

@@ -186,6 +186,8 @@ type bench struct {
 	engine engine
 	db     *sql.DB
 	marks  *sqlguard.Guard
+
+	selects bool // whether it calls MySQL's function, as programs of release 0.14 and older do
 }
 
 // eachEngine runs a test on every engine.

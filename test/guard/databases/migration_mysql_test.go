@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -33,46 +32,18 @@ func withoutServerCheck(statements []string) (renamed []string) {
 	return renamed
 }
 
-func TestIsolationCheckJudgesSessionLevel(t *testing.T) {
+func TestKeptProcedureIsChecked(t *testing.T) {
 	eachMySQL(t, func(b *bench, server sqlguard.Server) {
-		for _, check := range []sqlguard.SnapshotCheck{"", "isolation", ""} {
-			options := sqlguard.Options{Server: server, SnapshotCheck: check}
-			b.must(b.try(withoutServerCheck(b.migration(options))))
+		if b.engine.mariaDB() {
+			return // it replaces the procedure
 		}
-		for _, level := range []string{"REPEATABLE READ", "SERIALIZABLE", "READ COMMITTED"} {
-			execute(b.T, b.db, "SET SESSION TRANSACTION ISOLATION LEVEL "+level)
-			b.engine.isolation = sql.LevelReadCommitted
-			err := b.depositByCall("accounts", 34)
-			if level != "REPEATABLE READ" {
-				b.must(err)
-			} else if !refusesLevel(err) {
-				b.Errorf("got %v, want a refusal of the session's level", err)
-			}
-		}
-		b.engine.isolation = sql.LevelRepeatableRead
-		tx := b.begin(b.db)
-		b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM accounts").Scan(new(int)))
-		execute(b.T, b.db, "UPDATE coordd_fence SET advances = advances + 1")
-		if err := b.call(tx, "accounts", 34); !isConflict(err) {
-			b.Errorf("a transaction with its own level and an old snapshot: got %v", err)
-		}
-		b.must(tx.Rollback())
-		err := b.try(b.migration(sqlguard.Options{SnapshotCheck: "off"}))
-		if (err == nil) != b.engine.mariaDB() {
-			b.Errorf("off without ReplaceFunction: got %v", err)
-		}
-	})
-}
-
-func TestKeptFunctionIsChecked(t *testing.T) {
-	eachMySQL(t, func(b *bench, server sqlguard.Server) {
 		first, second := b.newUser(), b.newUser()
 		execute(b.T, b.db, "GRANT ALL ON * TO "+first+", "+second)
 		migrate := func(user string, timeout time.Duration) error {
 			options := sqlguard.Options{Server: server, CallIdleTimeout: timeout}
 			tool := b.as(user)
 			defer tool.db.SetMaxIdleConns(0) // closes the connection
-			return tool.try(withoutServerCheck(b.migration(options)))
+			return tool.try(b.migration(options))
 		}
 		const longest = 24 * 24 * time.Hour
 		for _, user := range []string{first, second} {
@@ -86,7 +57,7 @@ func TestKeptFunctionIsChecked(t *testing.T) {
 		for _, change := range []string{"DROP USER ", "CREATE USER "} {
 			execute(b.T, b.db, change+first)
 			if migrate(second, 0) == nil {
-				b.Errorf("the function was accepted after %s", change)
+				b.Errorf("the procedure was accepted after %s", change)
 			}
 		}
 	})
@@ -153,15 +124,15 @@ func TestMigrationWithoutAutomaticPrivileges(t *testing.T) {
 		for _, more := range []string{"", ", EXECUTE", ", ALTER ROUTINE"} {
 			owner, reader := b.newUser(), b.newUser()
 			both := owner + ", " + reader
-			execute(b.T, b.db, "DROP FUNCTION IF EXISTS coordd_fence",
+			execute(b.T, b.db, "DROP PROCEDURE IF EXISTS coordd_fence",
 				"GRANT CREATE, CREATE ROUTINE, SELECT"+more+" ON * TO "+both,
 				"GRANT INSERT, UPDATE ON * TO "+owner)
 			b.must(b.as("root").try(b.marks.Migration()))
-			execute(b.T, b.db, "GRANT EXECUTE, ALTER ROUTINE ON FUNCTION coordd_fence TO "+both)
+			execute(b.T, b.db, "GRANT EXECUTE, ALTER ROUTINE ON PROCEDURE coordd_fence TO "+both)
 			choices := []sqlguard.Options{{}, {CallIdleTimeout: time.Hour}, {Server: server}}
 			for _, options := range choices {
 				b.must(b.as(owner).try(b.migration(options)))
-				// A function that this account defines could not write.
+				// A procedure that this account defines could not write.
 				err := b.as(reader).try(b.migration(options))
 				if (err != nil) != (options.Server == sqlguard.ServerMariaDB) {
 					b.Errorf("an account without INSERT%s, %+v: got %v", more, options, err)
@@ -204,7 +175,7 @@ func TestFunctionAndTriggersOfDifferentAccounts(t *testing.T) {
 		owner := b.newUser()
 		execute(b.T, b.db, "GRANT ALL ON * TO "+owner)
 		for _, users := range [][2]string{{"root", owner}, {owner, "root"}} {
-			execute(b.T, b.db, "DROP FUNCTION IF EXISTS coordd_fence")
+			execute(b.T, b.db, "DROP PROCEDURE IF EXISTS coordd_fence")
 			b.must(b.as(users[0]).try(b.marks.Migration()))
 			b.as(users[1]).requireAnyMark()
 			former := b.as(owner)
@@ -220,18 +191,19 @@ func TestFunctionAndTriggersOfDifferentAccounts(t *testing.T) {
 func TestReplacementKeepsGrantsInOtherSchema(t *testing.T) {
 	eachMySQL(t, func(b *bench, server sqlguard.Server) {
 		schema, web, owner := fmt.Sprint("locks", databases.Add(1)), b.newUser(), b.newUser()
-		options := sqlguard.Options{Server: server, Table: schema + ".marks", SnapshotCheck: "off"}
+		options := sqlguard.Options{Server: server, Table: schema + ".marks"}
 		execute(b.T, b.db, "CREATE SCHEMA "+schema, "GRANT SELECT ON *.* TO "+web+", "+owner,
 			"GRANT ALL ON "+schema+".* TO "+owner)
 		b.must(b.as(owner).try(b.migration(options)))
-		execute(b.T, b.db, "GRANT EXECUTE ON FUNCTION "+options.Table+" TO "+web)
+		execute(b.T, b.db, "GRANT EXECUTE ON PROCEDURE "+options.Table+" TO "+web)
 		options.ReplaceFunction = true
 		for _, user := range []string{owner, "root"} { // the owner can read the grant, but not give it
 			err := b.as(user).try(b.migration(options))
 			if (err == nil) != (user == "root" || b.engine.mariaDB()) {
 				b.Errorf("%s: got %v", user, err)
 			}
-			execute(b.T, b.as(web).db, "SET @token = "+options.Table+"('accounts', 34)")
+			call := "CALL " + options.Table + "('accounts', 34)"
+			b.as(web).migrate([]string{"BEGIN", call, "COMMIT"}, func(string) {})
 		}
 	})
 }

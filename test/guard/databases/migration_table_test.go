@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -21,7 +20,6 @@ import (
 	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/test/guard/servers"
-	"github.com/go-sql-driver/mysql"
 )
 
 // migrationRow is one migration of a database that the owner of its schema has set up.
@@ -49,19 +47,18 @@ var migrationOptions = map[string]sqlguard.Options{
 	"default":   {},
 	"timeout":   {CallIdleTimeout: 500 * time.Second},
 	"unlimited": {CallIdleTimeout: -1},
-	"off":       {SnapshotCheck: "off"},
-	"isolation": {SnapshotCheck: "isolation", CallIdleTimeout: 50 * time.Second},
 	"replace":   {CallIdleTimeout: time.Hour, ReplaceFunction: true},
 }
 
-// functionState is what an application observes. The zero value means that its calls fail.
-type functionState struct {
-	check   sqlguard.SnapshotCheck // "server" is MariaDB's own check
+// guardState is what an application observes. The zero value means that its calls fail.
+type guardState struct {
+	works   bool
 	timeout time.Duration
 }
 
-// Every migration installs what was asked, or leaves the function as it was. The test runs every
-// 17th row of the table, or all with COORDD_TEST_FULL=1.
+// Every migration installs what was asked, or leaves the procedure as it was, and none changes the
+// function of an earlier release. The test runs every 17th row of the table, or all with
+// COORDD_TEST_FULL=1.
 func TestMigrationTable(t *testing.T) {
 	coordd, err := localcluster.Build(t.Context(), t.TempDir())
 	if err != nil {
@@ -127,7 +124,7 @@ func migrationRows(mariaDB bool) []migrationRow {
 	accounts := slices.Sorted(maps.Keys(migratingAccounts))
 	options := slices.Sorted(maps.Keys(migrationOptions))
 	vary(func(r *migrationRow, v string) { r.log = v }, "off", "trusted", "untrusted")
-	vary(func(r *migrationRow, v string) { r.release = v }, "none", "0.5", "0.6", "0.7", "current")
+	vary(func(r *migrationRow, v string) { r.release = v }, "none", "0.7", "0.14", "current")
 	vary(func(r *migrationRow, v string) { r.account = v }, accounts...)
 	vary(func(r *migrationRow, v string) { r.options = v }, options...)
 	vary(func(r *migrationRow, v string) { r.form = v }, forms...)
@@ -141,11 +138,7 @@ func (r migrationRow) run(b *bench, printer *migrationPrinter) {
 	defer execute(b.T, b.db,
 		"DROP DATABASE "+database, "DROP USER IF EXISTS "+owner+", "+migrating+", "+web)
 	execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 1", "GRANT ALL ON * TO "+owner,
-		"GRANT SELECT, UPDATE, EXECUTE ON * TO "+web, "CREATE TABLE payments (amount int)")
-	if r.release == "0.5" && !r.mariaDB {
-		// Its triggers need this. So do newer ones while its function is kept, which is a known limit.
-		execute(b.T, b.db, "GRANT SELECT ON performance_schema.* TO "+owner+", "+migrating)
-	}
+		"GRANT SELECT, UPDATE, EXECUTE ON * TO "+web)
 	if r.release != "none" {
 		b.as(owner).install(r.release)
 	}
@@ -158,7 +151,8 @@ func (r migrationRow) run(b *bench, printer *migrationPrinter) {
 	execute(b.T, b.db, fmt.Sprint("SET GLOBAL log_bin_trust_function_creators = ", r.log == "trusted"))
 
 	running := b.as(web)
-	before := r.observe(b, running)
+	before := r.observe(running)
+	functionWorked := running.oldProgram().callAlone(running.db, "other", 1) == nil
 	want, accepted := r.expect(before)
 	tool := b.as(migrating)
 	err := tool.try(r.statements(b, printer))
@@ -166,70 +160,49 @@ func (r migrationRow) run(b *bench, printer *migrationPrinter) {
 	if (err == nil) != accepted {
 		b.Errorf("the migration returned %v, want success: %v", err, accepted)
 	}
-	if got := r.observe(b, running); got != want {
-		b.Fatalf("the function was %+v and is %+v, want %+v", before, got, want)
+	if got := r.observe(running); got != want {
+		b.Fatalf("the procedure was %+v and is %+v, want %+v", before, got, want)
+	}
+	if err := running.oldProgram().callAlone(running.db, "other", 1); (err == nil) != functionWorked {
+		b.Errorf("the function returned %v, want success: %v", err, functionWorked)
 	}
 	b.wantNoLeftovers()
-	if want == (functionState{}) {
+	if !want.works {
 		return
 	}
-	running.db.SetMaxIdleConns(1)
-	execute(b.T, running.db, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
 	b.must(running.depositByCall("accounts", 34))
 	b.wantStaleCode(running.depositByCall("accounts", 33))
-	if (err == nil || r.release != "none") && !b.refusedByTrigger("UPDATE accounts SET balance = 9") {
+	if (err == nil && r.mayCreate() || r.release != "none") &&
+		!b.refusedByTrigger("UPDATE accounts SET balance = 9") {
 		b.Error("a write without the call passed")
 	}
 }
 
-// expect returns the function that the row must leave, and whether its statements must succeed.
-func (r migrationRow) expect(before functionState) (after functionState, accepted bool) {
+// expect returns the procedure that the row must leave, and whether its statements must succeed.
+func (r migrationRow) expect(before guardState) (after guardState, accepted bool) {
 	options := migrationOptions[r.options]
-	check := cmp.Or(options.SnapshotCheck, "isolation")
-	asked := functionState{check, max(options.CallIdleTimeout, 0)}
-	if r.mariaDB && check == "isolation" {
-		asked.check = "server"
-	}
+	asked := guardState{true, max(options.CallIdleTimeout, 0)}
 	if r.mariaDB && options.CallIdleTimeout == 0 {
 		asked.timeout = time.Minute
 	}
-	creates := r.release == "none" || r.mariaDB || options.ReplaceFunction
+	first := r.release != "current"
+	creates := first || r.mariaDB || options.ReplaceFunction
 	switch {
-	case !r.mayCreate() && creates:
-		return before, r.release != "none" && r.form == "go" && r.options == "default" && r.mayKeep()
 	case creates && r.account != "no-update":
 		return asked, true
-	case r.release == "none":
-		// This function works once its definer gets the privilege.
+	case first:
+		// This procedure works once its definer gets the privilege.
 		return before, r.form == "go" && (r.mariaDB || !options.ReplaceFunction)
-	case creates && (r.form != "go" || options.ReplaceFunction):
-		return before, false
-	}
-	// The function is kept.
-	switch {
-	case !r.mayKeep():
-		return before, false
-	case options.SnapshotCheck != "" && r.readsText():
-		return before, before == asked
-	case r.form == "go" || r.account == "no-execute": // the latter can neither read nor call it
+	case creates:
+		return before, r.form == "go" && !options.ReplaceFunction
+	case r.form == "go":
 		return before, true
 	}
-	sameTimeout := options.CallIdleTimeout == 0 || before.timeout == asked.timeout
-	return before, before != functionState{} && sameTimeout
+	// MySQL checks the procedure that it keeps, which has no timeout.
+	return before, before.works && options.CallIdleTimeout <= 0
 }
 
-// mayKeep reports whether the migration can see that the installed function has the snapshot check
-// that it asks for.
-func (r migrationRow) mayKeep() bool {
-	if migrationOptions[r.options].SnapshotCheck == "off" {
-		return r.release == "0.5" && r.readsText()
-	}
-	return r.release == "current" || r.release == "0.7" && r.mariaDB && r.readsText()
-}
-
-func (r migrationRow) readsText() bool { return r.account == "owner" || r.account == "admin" }
-
-// mayCreate reports whether the migrating account may create functions and triggers.
+// mayCreate reports whether the migrating account may create triggers.
 func (r migrationRow) mayCreate() bool { return r.log != "untrusted" || r.account == "admin" }
 
 // statements returns the migration, with triggers if the account may create them.
@@ -244,8 +217,7 @@ func (r migrationRow) statements(b *bench, printer *migrationPrinter) []string {
 		}
 		return statements
 	}
-	words := []string{"mysql", "--snapshot-check=" + string(options.SnapshotCheck),
-		fmt.Sprint("--replace=", options.ReplaceFunction)}
+	words := []string{"mysql", fmt.Sprint("--replace=", options.ReplaceFunction)}
 	if r.mariaDB != (r.form == "for-other-server") {
 		words[0] = "mariadb"
 	}
@@ -261,53 +233,22 @@ func (r migrationRow) statements(b *bench, printer *migrationPrinter) []string {
 	return printer.print(b, words)
 }
 
-// observe finds the function's settings by calling it on a new connection of the application.
-func (r migrationRow) observe(admin, b *bench) (state functionState) {
+// observe finds the procedure's settings by calling it on a new connection of the application.
+func (r migrationRow) observe(b *bench) guardState {
 	b.db.SetMaxIdleConns(0)
 	conn, err := b.db.Conn(b.Context())
 	b.must(err)
 	defer func() { _ = conn.Close() }()
-	number := func(query string) (n int) {
-		b.must(conn.QueryRowContext(b.Context(), query).Scan(&n))
-		return n
+	if b.callAlone(conn, "other", 1) != nil {
+		return guardState{}
 	}
 	timeout := "SELECT if(@@wait_timeout = @@global.wait_timeout, 0, @@wait_timeout)"
 	if r.mariaDB {
 		timeout = "SELECT @@idle_write_transaction_timeout"
-		execute(b.T, conn, "SET innodb_snapshot_isolation = OFF")
 	}
-	execute(b.T, conn, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
-	if b.callAlone(conn, "other", 1) != nil {
-		return state
-	}
-	state.timeout = time.Duration(number(timeout)) * time.Second
-
-	execute(b.T, admin.db, "DELETE FROM payments")
-	execute(b.T, conn, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", "BEGIN")
-	defer execute(b.T, conn, "ROLLBACK")
-	err = b.call(conn, "accounts", 1)
-	if refusesLevel(err) {
-		state.check = "isolation"
-		return state
-	}
-	b.must(err)
-	execute(b.T, admin.db, "INSERT INTO payments VALUES (100)")
-	tookSnapshot := number("SELECT count(*) FROM payments") == 0
-	b.must(b.callAlone(admin.db, "other", 1))
-	switch {
-	case isConflict(b.call(conn, "other", 1)) && !tookSnapshot:
-		state.check = "server"
-	case tookSnapshot:
-		state.check = "read"
-	default:
-		state.check = "off"
-	}
-	return state
-}
-
-func refusesLevel(err error) bool {
-	my, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && string(my.SQLState[:]) == "25000"
+	var seconds int
+	b.must(conn.QueryRowContext(b.Context(), timeout).Scan(&seconds))
+	return guardState{true, time.Duration(seconds) * time.Second}
 }
 
 // wantNoLeftovers fails if a migration has left a routine or a mark behind.

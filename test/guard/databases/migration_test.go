@@ -83,18 +83,21 @@ func TestPrintedMigrationRuns(t *testing.T) {
 		}
 		output, err := b.tryScript(printed("--idle-timeout=9s"))
 		advice := advisedFlags.FindStringSubmatch(output)
-		if (err == nil) != b.engine.mariaDB() || (err == nil) != (advice == nil) {
+		keeps := release == "current" && !b.engine.mariaDB()
+		if (err != nil) != keeps || keeps != (advice != nil) {
 			b.Fatalf("got %v:\n%s", err, output)
 		}
-		if advice != nil {
+		if keeps {
 			output = b.runScript(printed(strings.Fields(advice[1])...))
 		}
-		if output += b.runScript(printed("--idle-timeout=9s")); output != "" {
-			b.Errorf("the replacement has warnings:\n%s", output)
+		if strings.Contains(output, "DROP FUNCTION coordd_fence") != (release != "current") {
+			b.Errorf("wrong warnings about the function:\n%s", output)
 		}
-		b.must(b.depositByCall("accounts", 34))
-		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
-		b.runScript(printed("--idle-timeout=9s"))
+		execute(b.T, b.db, "DROP FUNCTION IF EXISTS coordd_fence")
+		b.requireMark("accounts")
+		if output = b.runScript(printed("--idle-timeout=9s")); output != "" {
+			b.Errorf("the upgraded guard has warnings:\n%s", output)
+		}
 		b.must(b.depositByCall("accounts", 34))
 	})
 	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
@@ -117,7 +120,7 @@ func TestFunctionTakesTheTableName(t *testing.T) {
 		if b.engine.dialect != sqlguard.SQLite {
 			schema = fmt.Sprint("locks", databases.Add(1))
 			execute(b.T, b.db, "CREATE SCHEMA "+schema)
-			call = "SELECT " + schema + ".marks('accounts', 34)"
+			call = b.statement(schema + ".marks('accounts', 34)")
 		}
 		marks, err := sqlguard.New(b.engine.dialect, sqlguard.Options{Table: schema + ".marks"})
 		b.must(err)
@@ -169,33 +172,23 @@ func TestConcurrentMigrations(t *testing.T) {
 	})
 }
 
-// MySQL keeps its function, which is an error if it has another snapshot check, or if new triggers
-// would refuse its callers. MariaDB replaces it.
-func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
+// The function of 0.5 does not name its lock, so these triggers would refuse its callers.
+func TestAnyMarkIsRefusedBesideTooOldFunction(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		check := func(name string, statements []string, fails bool) {
-			err := b.try(statements)
-			if (err != nil) != (fails && !b.engine.mariaDB()) ||
-				err != nil && !strings.Contains(err.Error(), "ReplaceFunction") {
-				b.Errorf("%s: got %v", name, err)
-			}
-		}
-		old := release == "0.5"
-		unsafe := release != "current"
-		check("isolation", b.migration(sqlguard.Options{SnapshotCheck: "isolation"}), unsafe)
-		check("off", b.migration(sqlguard.Options{SnapshotCheck: "off"}), !old)
-		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), unsafe)
-		check("a timeout and a check",
-			b.migration(sqlguard.Options{CallIdleTimeout: time.Minute, SnapshotCheck: "isolation"}), true)
-		check("no timeout", b.migration(sqlguard.Options{CallIdleTimeout: -1}), unsafe)
+		execute(b.T, b.db, b.marks.Migration()...)
 		triggers, err := b.marks.RequireAnyMark("accounts")
 		b.must(err)
-		check("any mark", triggers, old)
-		b.must(b.depositByCall("accounts", 34))
-		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
-		check("a dump without routines", b.marks.Migration(), false)
-		b.requireMark("accounts")
+		err = b.try(triggers)
+		if (err != nil) != (release == "0.5") ||
+			err != nil && !strings.Contains(err.Error(), "DROP FUNCTION coordd_fence") {
+			b.Errorf("got %v", err)
+		}
+		if release != "current" {
+			b.must(b.oldProgram().depositByCall("accounts", 34))
+		}
+		execute(b.T, b.db, "DROP FUNCTION IF EXISTS coordd_fence")
+		b.must(b.try(triggers))
 		b.must(b.depositByCall("accounts", 34))
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -224,13 +225,9 @@ func usePostgreSQL(t *testing.T) engine {
 func TestThePagesStatementsRun(t *testing.T) {
 	eachEngine(t, sqlguard.Options{}, func(b *bench) {
 		execute(b.T, b.db, b.marks.Migration()...)
-		block := 0
-		if b.engine.dialect == sqlguard.SQLite {
-			block = 1
-		}
-		statement := page(b.T, "sql")[block]
+		statement := page(b.T, "sql")[slices.Index(allDialects, b.engine.dialect)]
 		b.migrate([]string{"BEGIN", statement, "COMMIT"}, func(string) {})
-		_, err := b.db.ExecContext(b.Context(), strings.ReplaceAll(statement, "34", "33"))
+		_, err := b.begin(b.db).ExecContext(b.Context(), strings.ReplaceAll(statement, "34", "33"))
 		b.wantStaleCode(err)
 	})
 }

@@ -36,18 +36,17 @@ func TestFunctionPassesRequireMarkOnce(t *testing.T) {
 
 func (b *bench) wantOnlyOwnTransaction(anyLock bool) {
 	b.Helper()
-	const call, write = "SELECT coordd_fence('accounts', 34)", "UPDATE accounts SET balance = 1"
+	call, write := b.statement("coordd_fence('accounts', 34)"), "UPDATE accounts SET balance = 1"
 	sequences := [][]string{
 		{},
 		{"BEGIN", call, write, "SAVEPOINT s", write, "ROLLBACK TO SAVEPOINT s", write, "COMMIT"},
 		{"BEGIN", call, write, "COMMIT", "BEGIN"},
 		{"BEGIN", call, write, "ROLLBACK", "BEGIN"},
 		{"BEGIN", "SAVEPOINT s", call, write, "ROLLBACK TO SAVEPOINT s"},
-		{call + " FROM accounts"}, // the function would refuse a lone call
-		{call + " FROM accounts", "BEGIN"},
+		{"BEGIN", call, "COMMIT"},
 	}
 	if !anyLock {
-		sequences = append(sequences, []string{"BEGIN", "SELECT coordd_fence('other', 34)"})
+		sequences = append(sequences, []string{"BEGIN", b.statement("coordd_fence('other', 34)")})
 	}
 	if b.engine.dialect == sqlguard.MySQL {
 		sequences = append(sequences,
@@ -142,7 +141,7 @@ func TestMariaDBScansStatusOncePerStatement(t *testing.T) {
 		execute(b.T, b.db, "INSERT INTO accounts (id, balance) SELECT seq, 0 FROM seq_3_to_500")
 		b.db.SetMaxOpenConns(1)
 		scans := func() (count int) {
-			execute(b.T, b.db, "FLUSH STATUS", "BEGIN", "SELECT coordd_fence('accounts', 34)",
+			execute(b.T, b.db, "FLUSH STATUS", "BEGIN", "CALL coordd_fence('accounts', 34)",
 				"UPDATE accounts SET balance = balance + 1", "COMMIT")
 			const query = "SHOW SESSION STATUS LIKE 'Created_tmp_tables'"
 			b.must(b.db.QueryRowContext(b.Context(), query).Scan(new(string), &count))

@@ -3,6 +3,7 @@ package databases
 import (
 	"database/sql"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -61,174 +62,148 @@ func TestEarlierReadPassesIfItsSnapshotIsCurrent(t *testing.T) {
 
 // MySQL lets a transaction continue after an error. That must not make its snapshot acceptable.
 func TestRepeatedCallRefusesOldSnapshotAgain(t *testing.T) {
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-		b.installWithoutServerCheck()
+	eachProcedure(t, func(b *bench, p procedure) {
+		if p.serverChecks {
+			return // its error ends the transaction
+		}
 		b.must(b.depositByCall("accounts", 32))
-		tx := b.begin(b.db)
-		b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM accounts").Scan(new(int)))
+		tx := b.beginAt(ownRepeatableRead)
+		execute(b.T, tx, "SELECT count(*) FROM accounts")
 		b.must(b.depositByCall("accounts", 33))
-		for _, call := range []string{"SELECT ", "SET @token = ", "SELECT "} {
-			_, err := tx.ExecContext(b.Context(), call+"coordd_fence('accounts', 34)")
-			if !isConflict(err) || !strings.Contains(err.Error(), "(40001)") {
-				b.Errorf("%s: got %v", call, err)
+		for range 3 {
+			if err := b.call(tx, "accounts", 34); !isConflict(err) {
+				b.Errorf("got %v", err)
 			}
 		}
 		b.wantStaleCode(b.call(tx, "accounts", 32))
 	})
 }
 
-// eachInstallation runs a test on MySQL and MariaDB, for each argument of install.
-func eachInstallation(t *testing.T, test func(b *bench, release string)) {
-	for _, release := range []string{"0.5", "0.6", "0.7", "current"} {
-		t.Run(release, func(t *testing.T) {
-			eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-				test(b, release)
+// procedure says what an installation of the procedure can find out about a transaction.
+type procedure struct {
+	serverChecks bool // it uses innodb_snapshot_isolation
+	seesLevel    bool // its definer may read the Performance Schema
+}
+
+// eachProcedure runs a test on the two kinds of installation that MySQL and MariaDB each have.
+func eachProcedure(t *testing.T, test func(b *bench, p procedure)) {
+	for _, complete := range []bool{true, false} {
+		t.Run(fmt.Sprint("complete=", complete), func(t *testing.T) {
+			eachMySQL(t, func(b *bench, _ sqlguard.Server) {
+				owner, statements := "root", b.marks.Migration()
+				if !complete {
+					owner, statements = b.newUser(), withoutServerCheck(statements)
+					execute(b.T, b.db, "GRANT ALL ON * TO "+owner)
+				}
+				b.must(b.as(owner).try(append(statements, "CREATE TABLE payments (amount int)")))
+				test(b, procedure{complete && b.engine.mariaDB(), complete && !b.engine.mariaDB()})
 			})
 		})
 	}
 }
 
-// install is installRelease, and also accepts "current".
-func (b *bench) install(release string) {
+// levels are the isolation levels of a session and of its transaction.
+type levels struct{ session, transaction string }
+
+const readCommitted, repeatableRead = "READ COMMITTED", "REPEATABLE READ"
+
+var (
+	ownRepeatableRead = levels{readCommitted, repeatableRead}
+	allLevels         = []levels{
+		{readCommitted, readCommitted}, {repeatableRead, repeatableRead}, ownRepeatableRead,
+		{repeatableRead, readCommitted}, {"SERIALIZABLE", "SERIALIZABLE"},
+	}
+)
+
+// beginAt begins a transaction in MySQL or MariaDB, on a connection that has made a call before.
+func (b *bench) beginAt(l levels) *sql.DB {
 	b.Helper()
-	if release != "current" {
-		b.installRelease(release)
-		return
-	}
-	execute(b.T, b.db, b.marks.Migration()...)
-	b.requireMark("accounts")
+	db := b.withoutTimeouts().db
+	execute(b.T, db, "BEGIN", "CALL coordd_fence(uuid(), 1)", "SAVEPOINT s", "COMMIT",
+		"SET SESSION TRANSACTION ISOLATION LEVEL "+l.session,
+		"SET TRANSACTION ISOLATION LEVEL "+l.transaction, "BEGIN")
+	return db
 }
 
-// wantSnapshots checks whether the call refuses an old snapshot, and whether it takes a new one.
-func (b *bench) wantSnapshots(refuses, takes bool) {
+func refusesLevel(err error) bool {
+	my, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && string(my.SQLState[:]) == "25000"
+}
+
+// seesLaterPayment reports whether a transaction is without a snapshot. One that has a snapshot
+// would miss what another has paid from an account, even after it has locked that account.
+func (b *bench) seesLaterPayment(tx *sql.DB) bool {
 	b.Helper()
-	execute(b.T, b.db, "CREATE TABLE IF NOT EXISTS payments (amount int)", "DELETE FROM payments")
-	tx := b.begin(b.db)
-	b.must(b.call(tx, "accounts", 34))
-	execute(b.T, tx, "UPDATE accounts SET balance = 0 WHERE id = 2") // runs any triggers
-	execute(b.T, b.db, "INSERT INTO payments VALUES (100)")
-	var payments int
-	b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM payments").Scan(&payments))
-	if took := payments == 0; took != takes {
-		b.Errorf("the call took a snapshot: %v, want %v", took, takes)
-	}
-	b.must(b.callAlone(b.db, "other", 34))
-	b.wantStaleCode(b.call(tx, "other", 33))
-	if err := b.call(tx, "other", 34); refuses && !isConflict(err) || !refuses && err != nil {
-		b.Errorf("a call with an old snapshot: got %v, want a conflict: %v", err, refuses)
-	}
-	if b.engine.mariaDB() {
-		var on bool
-		b.must(tx.QueryRowContext(b.Context(), "SELECT @@innodb_snapshot_isolation").Scan(&on))
-		if on {
-			b.Error("the call left innodb_snapshot_isolation on")
-		}
-	}
-	b.must(tx.Rollback())
+	execute(b.T, b.db, "DELETE FROM payments", "INSERT INTO payments VALUES (100)")
+	defer execute(b.T, b.db, "DELETE FROM payments")
+	defer execute(b.T, tx, "ROLLBACK")
+	var paid int
+	b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM payments").Scan(&paid))
+	return paid == 1
 }
 
-// installWithoutServerCheck installs the function of a server that has no check of its own, and
-// gives the bench sessions at the level which that function needs.
-func (b *bench) installWithoutServerCheck() {
-	b.Helper()
-	statements := b.migration(sqlguard.Options{ReplaceFunction: true})
-	b.migrate(withoutServerCheck(statements), func(string) {})
-	if b.engine.mariaDB() {
-		b.db = b.reopen("&tx_isolation=%27READ-COMMITTED%27&innodb_snapshot_isolation=OFF")
-	}
-}
-
-func advisesReplacement(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "run: coordd guard-sql mysql --replace") &&
-		strings.Contains(err.Error(), "ReplaceFunction")
-}
-
-func TestDefaultSnapshotCheck(t *testing.T) {
-	eachInstallation(t, func(b *bench, release string) {
-		b.install(release)
-		keepsUnsafe := !b.engine.mariaDB() && release != "current"
-		if err := b.try(b.marks.Migration()); advisesReplacement(err) != keepsUnsafe {
-			b.Fatalf("got %v, want the command that replaces the function: %v", err, keepsUnsafe)
-		}
-		b.must(b.depositByCall("accounts", 33))
-		b.migrate(b.replacement(), func(string) {})
-		b.install("current")
-		b.wantSnapshots(true, !b.engine.mariaDB())
-		b.engine.isolation = sql.LevelReadCommitted
-		b.wantSnapshots(false, false)
-	})
-}
-
-func TestMariaDBWithoutSnapshotIsolation(t *testing.T) {
-	eachInstallation(t, func(b *bench, release string) {
-		if release != "current" {
-			b.install(release)
-		}
-		safe := release == "current" || release == "0.7" && b.engine.mariaDB()
-		if err := b.try(withoutServerCheck(b.marks.Migration())); advisesReplacement(err) == safe {
-			b.Fatalf("got %v, want success: %v", err, safe)
-		}
-		b.installWithoutServerCheck()
-		b.wantSnapshots(true, true)
-	})
-}
-
-func TestSnapshotCheckOffIsKept(t *testing.T) {
-	eachInstallation(t, func(b *bench, release string) {
-		b.install(release)
-		options := sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckOff}
-		again := b.migration(options)
-		options.ReplaceFunction = true
-		b.migrate(append(b.migration(options), again...), func(string) {})
-		b.must(b.try(withoutServerCheck(b.marks.Migration())))
-		b.wantSnapshots(false, false)
-	})
-}
-
-func TestIsolationCheckOfEarlierReleaseIsKept(t *testing.T) {
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-		b.db.SetMaxOpenConns(1)
-		b.installRelease("0.13-isolation")
-		b.must(b.try(b.marks.Migration()))
-		b.must(b.try(b.migration(sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckIsolation})))
-		b.must(b.depositByCall("accounts", 34))
-		b.wantStaleCode(b.depositByCall("accounts", 33))
-	})
-}
-
-// Two orders with their own locks pay from one account, unless it has paid already. The program is
-// correct without the guard, so the call must not make it read old payments.
-func TestCallDoesNotMakeCorrectProgramPayTwice(t *testing.T) {
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-		execute(b.T, b.db, append(b.marks.Migration(), "CREATE TABLE payments (amount int)")...)
-		for _, level := range []string{"REPEATABLE READ", "READ COMMITTED"} {
-			execute(b.T, b.db, "DELETE FROM payments")
-			var orders []*sql.Tx
-			for _, lock := range []string{"order:1", "order:2"} {
-				session := b.withoutTimeouts().db
-				execute(b.T, session, "SET SESSION TRANSACTION ISOLATION LEVEL "+level)
-				tx, err := session.BeginTx(b.Context(), nil)
-				b.must(err)
-				err = b.call(tx, lock, 34)
-				if level == "REPEATABLE READ" && !b.engine.mariaDB() {
-					if !refusesLevel(err) {
-						b.Errorf("got %v, want a refusal of the session's level", err)
-					}
-					b.must(tx.Rollback())
-					continue
+func TestCallsAtTheBeginningTakeNoSnapshot(t *testing.T) {
+	eachProcedure(t, func(b *bench, _ procedure) {
+		for _, l := range allLevels {
+			for _, names := range []int{1, 2, 20} {
+				tx := b.beginAt(l)
+				for i := range names {
+					b.must(b.call(tx, fmt.Sprint("order:", i), 34+i))
+					execute(b.T, tx, "SELECT @@autocommit") // JDBC sends such queries
 				}
-				b.must(err)
-				orders = append(orders, tx)
+				if !b.seesLaterPayment(tx) {
+					b.Errorf("%+v: %d calls took a snapshot", l, names)
+				}
 			}
-			for i, tx := range orders {
-				var paid int
-				execute(b.T, tx, "SELECT id FROM accounts WHERE id = 1 FOR UPDATE")
-				b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM payments").Scan(&paid))
-				if paid != i {
-					b.Errorf("%s: order %d saw %d payments", level, i+1, paid)
+		}
+	})
+}
+
+// A nested lock is taken after the transaction has written.
+func TestLaterCallTakesNoSnapshotOrIsRefused(t *testing.T) {
+	eachProcedure(t, func(b *bench, p procedure) {
+		for _, l := range allLevels {
+			refused := l.session == repeatableRead
+			switch {
+			case p.serverChecks:
+				refused = false
+			case p.seesLevel:
+				refused = l.transaction == repeatableRead
+			case l == ownRepeatableRead:
+				continue // the limit that docs/reference/mysql-guard.md describes
+			}
+			tx := b.beginAt(l)
+			execute(b.T, tx, mySQLCall, plainWrite)
+			err := b.call(tx, "nested", 35)
+			if refusesLevel(err) != refused || !refused && err != nil {
+				b.Errorf("%+v: got %v, want a refusal: %v", l, err, refused)
+			}
+			if !b.seesLaterPayment(tx) {
+				b.Errorf("%+v: the call took a snapshot", l)
+			}
+		}
+	})
+}
+
+func TestNoCallAcceptsOldSnapshot(t *testing.T) {
+	eachProcedure(t, func(b *bench, _ procedure) {
+		const read, other = "SELECT count(*) FROM payments", "CALL coordd_fence('other', 1)"
+		const consistent = "START TRANSACTION WITH CONSISTENT SNAPSHOT"
+		execute(b.T, b.db, "CREATE FUNCTION look() RETURNS int READS SQL DATA "+
+			"BEGIN "+read+" INTO @count; RETURN 1; END")
+		for _, l := range []levels{{repeatableRead, repeatableRead}, ownRepeatableRead} {
+			for _, before := range [][]string{
+				{read}, {other, read}, {other, other, "SELECT look()"},
+				{other, "COMMIT", "SET TRANSACTION ISOLATION LEVEL " + repeatableRead, consistent},
+				{other, "ROLLBACK", "SET TRANSACTION ISOLATION LEVEL " + repeatableRead, consistent},
+			} {
+				tx := b.beginAt(l)
+				execute(b.T, tx, before...)
+				b.must(b.depositByCall("accounts", 33))
+				if err := b.call(tx, "accounts", 34); !isConflict(err) && !refusesLevel(err) {
+					b.Errorf("%+v, after %q: got %v", l, before, err)
 				}
-				execute(b.T, tx, "INSERT INTO payments VALUES (100)")
-				b.must(tx.Commit())
+				execute(b.T, tx, "ROLLBACK")
 			}
 		}
 	})

@@ -2,10 +2,13 @@ package databases
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/client/guard"
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
@@ -30,6 +33,44 @@ func TestCallEndsIdleHolder(t *testing.T) {
 	})
 }
 
+func TestGoGuardEndsIdleHolder(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
+		type method func(context.Context, sqlguard.DB, guard.Fence, sqlguard.Work) error
+		advance := func(ctx context.Context, db sqlguard.DB, by guard.Fence, work sqlguard.Work) error {
+			tx, err := db.BeginTx(ctx, nil)
+			b.must(err)
+			defer func() { _ = tx.Rollback() }()
+			b.must(b.marks.Advance(ctx, tx, by))
+			return work(ctx, tx)
+		}
+		for i, run := range []method{b.marks.Run, b.marks.RunCurrent, advance} {
+			former, next := fence(b, "accounts", uint64(33+i)), fence(b, "accounts", uint64(34+i))
+			b.must(b.marks.Enter(b.Context(), b.db, former))
+			stop := func(ctx context.Context, tx *sql.Tx) error {
+				b.must(b.marks.Enter(b.timeLimit(), b.withoutTimeouts().db, next))
+				return add(1)(ctx, tx)
+			}
+			if err := run(b.Context(), b.withoutTimeouts().db, former, stop); err == nil {
+				b.Errorf("method %d: the stopped holder's transaction was still open", i)
+			}
+		}
+		if got := b.balance(1); got != 0 {
+			b.Errorf("stopped holders made %d deposits", got)
+		}
+	})
+}
+
+func TestKeepHasNoTimeout(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
+		db, by := b.withoutTimeouts().db, fence(b, "accounts", 33)
+		b.must(b.marks.Enter(b.Context(), db, by))
+		held, err := b.marks.Keep(b.Context(), db, by)
+		b.must(err)
+		time.Sleep(1800 * time.Millisecond) // above the timeout, and before the first ping
+		b.must(held.Release())
+	})
+}
+
 // The holder does not read its rows, so the server blocks in a write and is not idle.
 func TestCallEndsHolderThatStopsReceiving(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
@@ -49,7 +90,7 @@ func TestCallEndsHolderThatStopsReceiving(t *testing.T) {
 	})
 }
 
-func TestCallKeepsUsersTimeouts(t *testing.T) {
+func TestCallAndGoGuardKeepUsersTimeouts(t *testing.T) {
 	const (
 		postgres = "SELECT current_setting('idle_in_transaction_session_timeout') || ' ' ||" +
 			" current_setting('tcp_user_timeout')"
@@ -80,18 +121,26 @@ func TestCallKeepsUsersTimeouts(t *testing.T) {
 				return
 			}
 			execute(b.T, b.db, b.marks.Migration()...)
-			db := b.withoutTimeouts().db
-			if c.set != "" {
-				execute(b.T, db, "SET SESSION "+c.set)
-			}
-			var during, after string
-			tx := b.begin(db)
-			b.must(b.call(tx, "accounts", 33))
-			b.must(tx.QueryRowContext(b.Context(), c.query).Scan(&during))
-			b.must(tx.Commit())
-			b.must(db.QueryRowContext(b.Context(), c.query).Scan(&after))
-			if during != c.during || after != c.after {
-				b.Errorf("%+v: got %q in the transaction and %q after it", c, during, after)
+			for _, inGo := range []bool{false, true} {
+				db := b.withoutTimeouts().db
+				if c.set != "" {
+					execute(b.T, db, "SET SESSION "+c.set)
+				}
+				var during, after string
+				read := func(ctx context.Context, tx *sql.Tx) error {
+					return tx.QueryRowContext(ctx, c.query).Scan(&during)
+				}
+				if inGo {
+					b.must(b.marks.Run(b.Context(), db, fence(b, "accounts", 33), read))
+				} else {
+					tx := b.begin(db)
+					b.must(errors.Join(b.call(tx, "accounts", 33), read(b.Context(), tx), tx.Commit()))
+				}
+				b.must(db.QueryRowContext(b.Context(), c.query).Scan(&after))
+				if during != c.during || after != c.after {
+					b.Errorf("%+v, in Go: %v: got %q in the transaction and %q after it",
+						c, inGo, during, after)
+				}
 			}
 		})
 	}

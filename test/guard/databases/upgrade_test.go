@@ -2,6 +2,7 @@ package databases
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,7 +23,27 @@ func (b *bench) installRelease(release string) {
 	b.must(err)
 	var statements []string
 	b.must(json.Unmarshal(text, &statements))
-	execute(b.T, b.db, statements...)
+	b.migrate(statements, func(string) {})
+}
+
+// eachInstallation runs a test on MySQL and MariaDB, for each argument of install.
+func eachInstallation(t *testing.T, test func(b *bench, release string)) {
+	for _, release := range []string{"0.5", "0.6", "0.7", "0.14", "current"} {
+		t.Run(release, func(t *testing.T) {
+			eachMySQL(t, func(b *bench, _ sqlguard.Server) { test(b, release) })
+		})
+	}
+}
+
+// install is installRelease, and also accepts "current".
+func (b *bench) install(release string) {
+	b.Helper()
+	if release != "current" {
+		b.installRelease(release)
+		return
+	}
+	execute(b.T, b.db, b.marks.Migration()...)
+	b.requireMark("accounts")
 }
 
 // migrate runs statements on one connection, and calls after when each has run.
@@ -45,7 +66,7 @@ func (b *bench) migration(options sqlguard.Options) []string {
 	return marks.Migration()
 }
 
-// replacement returns a migration that replaces the function, which MySQL does only on request.
+// replacement returns a migration that replaces the guard, which MySQL does only on request.
 func (b *bench) replacement() []string {
 	if b.engine.dialect != sqlguard.MySQL || b.engine.mariaDB() {
 		return b.marks.Migration()
@@ -94,13 +115,12 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 					b.must(b.deposit(1, 34))
 					b.wantStale(b.deposit(1, 33), 34)
 					if b.depositByCall("accounts", 33) == nil ||
+						b.oldProgram().depositByCall("accounts", 33) == nil ||
 						!b.refusedByTrigger("UPDATE accounts SET balance = 99") {
 						b.Fatalf("a write passed after\n%s", statement)
 					}
-					// The triggers of 0.5 must accept the calls of both releases.
-					dropped := strings.Contains(statement, "DROP FUNCTION IF EXISTS `coordd_fence`")
-					if byCall && release != "0.4" && !dropped {
-						b.must(b.depositByCall("accounts", 34))
+					if byCall && release != "0.4" {
+						b.must(b.oldProgram().depositByCall("accounts", 34))
 					}
 				})
 				if byCall {
@@ -108,7 +128,7 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 				}
 				err = b.depositByCall("accounts", 33)
 				if !hasStaleCode(err) || !strings.Contains(err.Error(), "the cluster is new") {
-					b.Errorf("the function was not replaced: %v", err)
+					b.Errorf("the guard was not replaced: %v", err)
 				}
 				if got := b.mark("other"); got != 7 {
 					b.Errorf("a mark of 7 is now %d", got)
@@ -118,24 +138,28 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 	}
 }
 
+// Programs of the last release keep writing through the migration, and then beside new ones.
 func TestUpgradeWhileHoldersWrite(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
-		b.installRelease("0.5")
-		b.db.SetMaxIdleConns(8) // in MySQL, the triggers of 0.5 refuse a seventeenth connection
+		b.installRelease("0.14")
+		b.db.SetMaxIdleConns(8)
 		var token, accepted atomic.Uint64
-		var stop atomic.Bool
+		var stop, migrated atomic.Bool
 		var holders sync.WaitGroup
 		defer holders.Wait()
 		defer stop.Store(true)
 		progress := make(chan struct{}, 1)
-		for range 3 {
+		for holder := range 4 {
 			holders.Go(func() {
 				for !stop.Load() {
-					err := b.depositByCall("accounts", token.Add(1))
-					missing := err != nil && !b.engine.mariaDB() && strings.Contains(err.Error(), " 1305 ")
+					program := b.oldProgram()
+					if holder%2 == 0 && migrated.Load() {
+						program = b
+					}
+					err := program.depositByCall("accounts", token.Add(1))
 					if err == nil {
 						accepted.Add(1)
-					} else if !hasStaleCode(err) && !isConflict(err) && !missing {
+					} else if !hasStaleCode(err) && !isConflict(err) {
 						b.Errorf("a holder got %v", err)
 					}
 					select {
@@ -149,10 +173,34 @@ func TestUpgradeWhileHoldersWrite(t *testing.T) {
 		b.must(err)
 		statements := slices.Concat(b.replacement(), triggers, b.marks.Migration())
 		b.migrate(statements, func(string) { <-progress })
+		migrated.Store(true)
+		for range 200 {
+			<-progress
+		}
 		stop.Store(true)
 		holders.Wait()
 		if got := uint64(b.balance(1)); got != accepted.Load() || got == 0 {
 			b.Errorf("the balance is %d after %d deposits", got, accepted.Load())
+		}
+	})
+}
+
+func TestFunctionAndProcedureExcludeEachOther(t *testing.T) {
+	eachMySQL(t, func(b *bench, _ sqlguard.Server) {
+		b.installRelease("0.14")
+		execute(b.T, b.db, b.marks.Migration()...)
+		for i, pair := range [][2]*bench{{b, b.oldProgram()}, {b.oldProgram(), b}} {
+			former, next, token := pair[0], pair[1], uint64(33+2*i)
+			tx := b.begin(b.db)
+			b.must(former.call(tx, "accounts", token))
+			successor := b.blocked(func() error { return next.depositByCall("accounts", token+1) })
+			b.must(errors.Join(add(1)(b.Context(), tx), tx.Commit(), <-successor))
+			b.wantStaleCode(former.depositByCall("accounts", token))
+		}
+		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
+		b.must(b.depositByCall("accounts", 36))
+		if got := b.balance(1); got != 5 {
+			b.Errorf("the balance is %d after 5 deposits", got)
 		}
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/coordd/coordd/internal/testkit/process"
 )
 
-// ReadCommitted is the flag that gives MySQL's sessions the level which the guard's function needs.
-// A transaction can still choose another.
+// ReadCommitted is the flag that gives MySQL's sessions the level at which a call may follow other
+// statements. A transaction can still choose another.
 const ReadCommitted = "--transaction-isolation=READ-COMMITTED"
 
 // StartMySQL starts MySQL below folder, with its default binary log and Performance Schema. The

@@ -20,15 +20,16 @@ var Command = options.Command{
 	Name:    "guard-sql",
 	Summary: "print the migration that lets a database refuse stale fencing tokens",
 	Usage:   []string{"postgresql|mysql|mariadb|sqlite [flags]"},
-	Details: `The migration creates the function coordd_fence, and a table with the highest token
+	Details: `The migration creates the guard coordd_fence, and a table with the highest token
 that the database has seen for each lock (its mark). Running it again keeps those tokens.
-Begin each transaction under a lock with
+Begin each transaction under a lock with this statement:
 
-  SELECT coordd_fence('NAME', TOKEN);
+  SELECT coordd_fence('NAME', TOKEN);    in PostgreSQL
+  CALL coordd_fence('NAME', TOKEN);      in MySQL and MariaDB
 
 That raises SQLSTATE ZF001 (error 50001 in MySQL and MariaDB) if the token is stale or null.
-After SQLSTATE 40001 or error 1020, retry the transaction. In MySQL, use READ COMMITTED.
-A call that autocommit mode would commit by itself raises SQLSTATE 25P01. SQLite has no stored
+After SQLSTATE 40001 or error 1020, retry the transaction. A call that autocommit mode would
+commit by itself, or that is part of a write, raises SQLSTATE 25P01. SQLite has no stored
 functions and cannot detect that mode, so use this statement there, after BEGIN:
 
   INSERT INTO coordd_fence_call (name, token) VALUES ('NAME', TOKEN);
@@ -73,7 +74,7 @@ func (r *requirements) Set(value string) error {
 func Run(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(Command)
 	table := set.String("table", sqlguard.DefaultTable,
-		"name of the table of tokens and of the function, optionally with a schema")
+		"name of the table of tokens and of the guard, optionally with a schema")
 	var required requirements
 	set.Var(&required, "require-mark",
 		"refuse writes to the table without the call for that lock, or for any lock; may be repeated")
@@ -83,16 +84,11 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 	set.Var(&idle, "idle-timeout", "end a transaction that is idle for this long after the call, "+
 		"unless its session has a timeout; 0 sets none. In MySQL it applies only if given, and "+
 		"also closes idle connections that have made the call")
-	check := set.String("snapshot-check", "", "what the call does at REPEATABLE READ in MySQL: "+
-		"isolation, the default, refuses sessions at that level; off checks nothing, so a read before "+
-		"the call can lose an update. Current MariaDB accepts that level, and refuses only a "+
-		"transaction whose snapshot is too old")
-	replace := set.Bool("replace", false, "replace the installed function in MySQL, which "+
+	replace := set.Bool("replace", false, "replace the installed procedure in MySQL, which "+
 		"interrupts calls and can drop grants on it")
 	asJSON := set.Bool("json", false, "print the statements as a JSON array")
-	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout",
-		"snapshot-check isolation|off", "replace", "json")
-	set.WithoutVariables("table", "require-mark", "idle-timeout", "snapshot-check", "replace")
+	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout", "replace", "json")
+	set.WithoutVariables("table", "require-mark", "idle-timeout", "replace")
 	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
@@ -105,9 +101,7 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		return cli.UnknownWord("database", operands[0], slices.Sorted(maps.Keys(dialects)),
 			"coordd guard-sql --help")
 	}
-	settings := sqlguard.Options{
-		Table: *table, SnapshotCheck: sqlguard.SnapshotCheck(*check), ReplaceFunction: *replace,
-	}
+	settings := sqlguard.Options{Table: *table, ReplaceFunction: *replace}
 	if dialect == sqlguard.MySQL {
 		settings.Server = sqlguard.Server(operands[0])
 	}
@@ -136,7 +130,7 @@ func migration(
 	}
 	marks, err := sqlguard.New(dialect, settings)
 	if err != nil {
-		return nil, fmt.Errorf("--snapshot-check or --replace: %w", err)
+		return nil, fmt.Errorf("--replace: %w", err)
 	}
 	statements, seen := marks.Migration(), map[string]bool{}
 	for _, requirement := range required {
@@ -159,7 +153,7 @@ func migration(
 }
 
 // script joins statements for the database's command-line client. MySQL's would split the body of
-// a function at its semicolons, and must be given another delimiter.
+// a procedure at its semicolons, and must be given another delimiter.
 func script(dialect sqlguard.Dialect, statements []string) string {
 	if dialect == sqlguard.MySQL {
 		return "DELIMITER //\n\n" + strings.Join(statements, "\n//\n\n") + "\n//\n\nDELIMITER ;\n"

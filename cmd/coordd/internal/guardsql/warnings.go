@@ -8,25 +8,23 @@ import (
 )
 
 // warningsMySQL returns a query with a row for each property of the server or of the installed
-// function that weakens the guard. Only MariaDB executes the comments that begin with M!.
+// routines that weakens the guard. Only MariaDB executes the comments that begin with M!.
 func warningsMySQL(settings sqlguard.Options, triggers bool) string {
 	schema, name := "database()", cmp.Or(settings.Table, sqlguard.DefaultTable)
 	if before, after, found := strings.Cut(name, "."); found {
 		schema, name = "'"+before+"'", after
 	}
-	ifFunction := `
-  FROM information_schema.routines WHERE routine_type = 'FUNCTION'
-    AND routine_schema = ` + schema + ` AND routine_name = '` + name + `'
-    AND `
+	ifRoutine := `
+  FROM information_schema.routines
+  WHERE routine_schema = ` + schema + ` AND routine_name = '` + name + `' AND routine_type = `
 	queries := []string{
-		`SELECT 'The function of an earlier release was kept, and accepts a call in autocommit mode. '
-  'To upgrade it, use --replace.' AS warning` +
-			ifFunction + `NOT locate('` + sqlguard.LoneCallSQLState + `', routine_definition)`,
-		`SELECT 'The function of another account was kept, and works only while that account exists. '
+		`SELECT 'The function of an earlier release is still installed. Change your programs from '
+  'SELECT to CALL, and then run DROP FUNCTION ` + name + `.' AS warning` + ifRoutine + `'FUNCTION'`,
+		`SELECT 'The procedure of another account was kept, and works only while that account exists. '
   'To change its account or its settings, use --replace.'` +
-			ifFunction + `hex(definer) <> hex(current_user())`,
-		`SELECT 'Triggers of release 0.5 refuse callers of the new function. Repeat --require-mark.'` +
-			ifFunction + `locate('@coordd_lock', routine_definition)
+			ifRoutine + `'PROCEDURE' AND hex(definer) <> hex(current_user())`,
+		`SELECT 'Triggers of release 0.5 refuse callers of the procedure. Repeat --require-mark.'` +
+			ifRoutine + `'PROCEDURE'
     AND EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = ` + schema + `
       AND table_name = '` + name + `' AND column_name = 'inside' AND column_default IS NULL)
     AND EXISTS (SELECT 1 FROM information_schema.triggers WHERE trigger_schema = database()
@@ -45,7 +43,7 @@ func warningsOnlyMySQL(settings sqlguard.Options, triggers bool) []string {
 	var queries []string
 	if settings.ReplaceFunction {
 		queries = append(queries, `SELECT 'This account cannot read mysql.procs_priv, so any grants on '
-  'the function were lost. Grant EXECUTE on the database to its callers.'
+  'the procedure were lost. Grant EXECUTE on the database to its callers.'
   FROM dual WHERE `+isMySQL+` AND (NOT EXISTS (SELECT 1 FROM information_schema.tables
     WHERE table_schema = 'mysql' AND table_name = 'procs_priv'))`)
 	}
@@ -55,12 +53,15 @@ func warningsOnlyMySQL(settings sqlguard.Options, triggers bool) []string {
   'with --replace.'
   FROM dual WHERE `+isMySQL+` AND (@@global.wait_timeout >= 28800)`)
 	}
+	effect := "the call cannot see an isolation level that only its transaction has chosen"
 	if triggers {
-		queries = append(queries, `SELECT 'This account cannot read transactions in the Performance '
-  'Schema, so triggers check only that the last call for a lock came from the same connection.'
+		effect += ", and triggers check only that a lock''s last call came from the same connection"
+	}
+	queries = append(queries, `SELECT 'This account cannot read the table '
+  'performance_schema.events_transactions_current, so '
+  '`+effect+`.'
   FROM dual WHERE `+isMySQL+` AND (NOT @@performance_schema OR NOT EXISTS (
     SELECT 1 FROM information_schema.tables
     WHERE table_schema = 'performance_schema' AND table_name = 'events_transactions_current'))`)
-	}
 	return queries
 }

@@ -6,8 +6,7 @@ import redis
 
 db = pymysql.connect(
     host=os.environ["MYSQL_HOST"], port=int(os.environ["MYSQL_TCP_PORT"]), database="test",
-    user=os.environ["MYSQL_USER"], password=os.environ["MYSQL_PWD"],
-    init_command="SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+    user=os.environ["MYSQL_USER"], password=os.environ["MYSQL_PWD"])
 coordd = redis.Redis(host="127.0.0.1", port=7379)
 
 lock = coordd.lock("wallet:1", timeout=30)
@@ -16,7 +15,7 @@ failure = "refused:"
 try:
     token = coordd.execute_command("FENCE", lock.name, lock.local.token)
     with db.cursor() as cursor:
-        cursor.execute("SELECT coordd_fence(%s, %s)", [lock.name, token])  # the guard
+        cursor.execute("CALL coordd_fence(%s, %s)", [lock.name, token])  # the guard
         cursor.execute("SELECT balance FROM accounts WHERE id = 1")
         cursor.execute("UPDATE accounts SET balance = %s WHERE id = 1", [cursor.fetchone()[0] - 10])
     failure = "unknown:"
