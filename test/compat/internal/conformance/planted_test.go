@@ -60,7 +60,7 @@ var mistakes = []mistake{
 	},
 	{
 		"java forgets the deadline in the block", javaSources + "Session.java",
-		"isFinal = true;", "isFinal = true; deadline = Loop.NEVER;",
+		"state = State.WORKING;", "state = State.WORKING; deadline = Loop.NEVER;",
 		"java", "TestDeadlineCountsFromTheRequest", "a check beyond the deadline gave ok",
 	},
 	{

@@ -1,6 +1,7 @@
 package io.github.coordd;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static io.github.coordd.Arguments.checkName;
+import static io.github.coordd.Arguments.require;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,7 +19,6 @@ record Claim(
   /** The longest names of that number still fit into the 4 MiB of a request. */
   private static final int MAX_NAMES = 1000;
 
-  private static final int MAX_NAME_BYTES = 4096;
   private static final int NAMES_IN_MESSAGE = 3;
 
   static Claim lock(Collection<String> given, Duration wait, LockOptions options) {
@@ -26,7 +26,7 @@ record Claim(
     given.forEach(name -> sorted.putIfAbsent(checkName("name", name), name));
     List<String> names = List.copyOf(sorted.values());
     if (names.size() == 1) {
-      return of(names, List.of("LOCK.ACQUIRE", names.get(0)), wait, options);
+      return of(names, List.of("LOCK.ACQUIRE", names.getFirst()), wait, options);
     }
     require(!names.isEmpty() && names.size() <= MAX_NAMES, "a lock must have 1 to 1000 names");
     require(!options.shared, "a lock of several names cannot be shared");
@@ -58,21 +58,6 @@ record Claim(
     command.addAll(options.maxHoldMs > 0 ? List.of("MAXHOLD", options.maxHoldMs) : List.of());
     command.addAll(options.meta.isEmpty() ? List.of() : List.of("META", options.meta));
     return new Claim(names, command, Clock.toMillis("wait", wait), options, false);
-  }
-
-  /** Returns the bytes of a valid name. */
-  static byte[] checkName(String what, String name) {
-    byte[] bytes = name.getBytes(UTF_8);
-    if (bytes.length == 0 || bytes.length > MAX_NAME_BYTES) {
-      throw new IllegalArgumentException(what + " must have 1 to 4096 bytes");
-    }
-    return bytes;
-  }
-
-  static void require(boolean isValid, String problem) {
-    if (!isValid) {
-      throw new IllegalArgumentException(problem);
-    }
   }
 
   /** Names the lock in a message. */

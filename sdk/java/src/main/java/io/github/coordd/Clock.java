@@ -44,7 +44,7 @@ final class Clock {
         return new Clock(monotonic, () -> readUptime(uptimePath, spare), false);
       }
       spare.close();
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // This system is not Linux.
     }
     return new Clock(monotonic, System::currentTimeMillis, true);

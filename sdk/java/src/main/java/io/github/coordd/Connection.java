@@ -12,7 +12,7 @@ import java.util.List;
 import javax.net.ssl.SSLException;
 
 /** One connection to a node. It is not opened again, and is silent once it is closed. */
-final class Connection implements Link {
+final class Connection {
   interface Listener {
     Timeout timeout();
 
@@ -70,8 +70,7 @@ final class Connection implements Link {
     }
   }
 
-  @Override
-  public void send(List<List<Object>> commands) {
+  void send(List<List<Object>> commands) {
     unanswered = commands.size();
     try {
       write(commands);
@@ -81,15 +80,14 @@ final class Connection implements Link {
     }
   }
 
-  @Override
-  public void close(boolean keepWaits) {
+  void close(boolean keepWaits) {
     isOpen = false;
     timer.set(Loop.NEVER);
     try (channel) {
       if (keepWaits) {
         write(List.of(List.of("QUIT")));
       }
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // The socket is closed nevertheless.
     }
   }

@@ -1,6 +1,5 @@
 package io.github.coordd;
 
-import io.github.coordd.Nodes.Cluster;
 import io.github.coordd.Resp.Push;
 import io.github.coordd.Resp.ReplyError;
 import java.io.IOException;
@@ -18,12 +17,12 @@ final class Dial implements Connection.Listener {
       "(?s)(LOADING|BUSY|QUOTA|LIMIT|OOM|ERR max number of clients).*";
 
   private final Nodes nodes;
-  private final Pipeline owner;
+  private final Connector.Client owner;
   private final Map<Endpoint, Map<InetAddress, NodeError>> errors = new LinkedHashMap<>();
   private final List<List<Object>> unanswered = new ArrayList<>();
   private Connection connection;
 
-  Dial(Nodes nodes, Pipeline owner) {
+  Dial(Nodes nodes, Connector.Client owner) {
     this.nodes = nodes;
     this.owner = owner;
     nodes.endpoints.forEach(endpoint -> errors.put(endpoint, new LinkedHashMap<>()));
@@ -56,14 +55,15 @@ final class Dial implements Connection.Listener {
   public void onReply(Object reply, long waitedMs) throws NodeError {
     nodes.handshakeTimeout.observe(waitedMs);
     nodes.replyTimeout.observe(waitedMs);
-    switch (unanswered.remove(0).get(0).toString()) {
+    switch (unanswered.removeFirst().getFirst().toString()) {
       case "AUTH" -> checkGreeting(reply, nodes.settings.loginAdvice());
       case "HELLO" -> checkGreeting(reply, "");
       case "INFO" -> {
         checkCluster(reply);
-        connection.listener = owner;
+        var link = new Established(nodes, connection, owner);
+        connection.listener = link;
         nodes.connections.add(connection);
-        owner.onConnected(connection);
+        owner.onConnected(link);
       }
       default -> {
         // A node that refuses the capability still serves the waits.
@@ -84,10 +84,10 @@ final class Dial implements Connection.Listener {
     List<String> login = nodes.settings.login;
     unanswered.clear();
     if (!login.isEmpty()) {
-      unanswered.add(List.of("AUTH", login.get(0), login.get(1)));
+      unanswered.add(List.of("AUTH", login.getFirst(), login.getLast()));
     }
     unanswered.add(List.of("HELLO", 3));
-    if (!owner.renews) {
+    if (!owner.renews()) {
       unanswered.add(List.of("CLIENT", "CAPA", "WITHDRAW-WAITS"));
     }
     unanswered.add(List.of("INFO", "coordd"));
@@ -107,7 +107,8 @@ final class Dial implements Connection.Listener {
 
   private void checkCluster(Object info) throws NodeError {
     // A quota must not keep renewals out, and another cluster cannot renew a session.
-    if (Replies.code(info).equals("NOPERM") || Replies.code(info).equals("QUOTA") && owner.renews) {
+    String code = Replies.code(info);
+    if (code.equals("NOPERM") || code.equals("QUOTA") && owner.renews()) {
       return;
     }
     checkGreeting(info, "");
@@ -128,7 +129,7 @@ final class Dial implements Connection.Listener {
   private void giveUp() {
     List<Cluster> others = errors.values().stream().map(Dial::otherCluster).toList();
     if (others.stream().allMatch(cluster -> cluster != null)) {
-      nodes.moveTo(others.get(0));
+      nodes.moveTo(others.getFirst());
     }
     List<String> problems = new ArrayList<>();
     int refusing = 0;
@@ -142,7 +143,7 @@ final class Dial implements Connection.Listener {
       problems.add(endpoint.host + ":" + endpoint.port + ": " + problem);
     }
     String report = String.join("; ", problems);
-    owner.onDialFailed(
+    owner.onConnectFailed(
         2 * refusing > errors.size() ? new NodeError.Refused(report) : new NodeError(report));
   }
 
@@ -161,9 +162,50 @@ final class Dial implements Connection.Listener {
       List<NodeError> family = errors.keySet().stream()
           .filter(address -> address instanceof Inet6Address == ipv6).map(errors::get).toList();
       if (!family.isEmpty() && family.stream().allMatch(NodeError.OtherCluster.class::isInstance)) {
-        return ((NodeError.OtherCluster) family.get(0)).cluster;
+        return ((NodeError.OtherCluster) family.getFirst()).cluster;
       }
     }
     return null;
+  }
+
+  /** A connection that has passed the checks, as its pipeline uses it. */
+  private record Established(Nodes nodes, Connection connection, Connector.Client client)
+      implements Link, Connection.Listener {
+    @Override
+    public void send(List<List<Object>> commands) {
+      connection.send(commands);
+    }
+
+    @Override
+    public void close(boolean keepWaits) {
+      nodes.connections.remove(connection);
+      connection.close(keepWaits);
+    }
+
+    @Override
+    public void avoidNode(NodeError error) {
+      nodes.leave(connection, error);
+    }
+
+    @Override
+    public Timeout timeout() {
+      return nodes.replyTimeout;
+    }
+
+    @Override
+    public void onReply(Object reply, long waitedMs) {
+      nodes.replyTimeout.observe(waitedMs);
+      client.onReply(reply);
+    }
+
+    @Override
+    public void onPush(Push push) {
+      client.onPush(push);
+    }
+
+    @Override
+    public void onFailure(NodeError error) {
+      client.onFailure(error);
+    }
   }
 }

@@ -1,85 +1,89 @@
 package io.github.coordd;
 
-import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
+import java.util.function.Function;
 
-/** The connections, holds and sessions of a {@link Locker}. They change only on its thread. */
-final class Engine implements Loop.Owner {
-  static final System.Logger LOG = System.getLogger("coordd");
-
-  private static final long IDLE_MS = 30_000;
-
-  /** A node allows 10,000 waits on a connection, and learns of ended ones a little later. */
-  int maxWaits = 8000;
-
-  /** It replaces the nodes of a {@link FakeLocker}, and is otherwise null. */
-  FakeCluster fake;
+/** The calls and the pipelines of a {@link Locker}. They change only on its thread. */
+final class Engine implements Loop.Owner, Pipeline.Owner {
+  /** A node allows 10,000 on a connection, and learns of ended ones a little later. */
+  int maxSubscriptions = 8000;
 
   volatile boolean isClosed;
 
   final String clientName = Program.NAME;
+  final Log log = new Log();
+  final Clock clock;
   final Loop loop;
-  final Nodes nodes;
   final Events events;
+  final Connector connector;
+
+  /** The pipeline for renewals and closes. */
   final Pipeline renewals;
 
-  /** The first pipeline for acquires, which also opens all sessions. */
+  /** The first pipeline for acquires, which also carries all opens and reads. */
   final Pipeline opens;
 
-  final Set<Hold> holds = new HashSet<>();
-  final Set<Session> sessions = new HashSet<>();
-  final Set<Query> queries = new HashSet<>();
   private final List<Pipeline> acquires = new ArrayList<>();
-  private final Executor logger = Loop.serialExecutor("coordd-log", Integer.MAX_VALUE);
+  private final Set<Call> calls = new HashSet<>();
+  private int callsThatNeedRenewals;
 
   /** The hook may be null. */
-  Engine(Settings settings, Clock clock, Consumer<Event> hook) {
+  Engine(Clock clock, Consumer<Event> hook, Function<Engine, Connector> newConnector) {
+    this.clock = clock;
     loop = new Loop(clock, this);
-    events = new Events(this, hook);
-    nodes = new Nodes(loop, settings, this::warn, () -> List.copyOf(sessions)
-        .forEach(session -> session.lose("the client has moved to another cluster")));
-    renewals = new Pipeline(this, true);
-    opens = new Pipeline(this, false);
+    events = new Events(clock, log, hook);
+    connector = newConnector.apply(this);
+    renewals = new Pipeline(loop, connector, this, true);
+    opens = new Pipeline(loop, connector, this, false);
     acquires.add(opens);
   }
 
-  /** Logs on another thread, because a handler may block. */
-  void warn(String message) {
-    try {
-      logger.execute(() -> LOG.log(Level.WARNING, message));
-    } catch (OutOfMemoryError expected) {
-      // The message stays queued until a thread can be started.
+  void add(Call call) {
+    if (calls.add(call) && call.needsRenewals()) {
+      callsThatNeedRenewals++;
     }
   }
 
-  /** Ends the calls that have entered no block, and waits for their closes. Callers use it. */
+  void remove(Call call) {
+    if (calls.remove(call) && call.needsRenewals()) {
+      callsThatNeedRenewals--;
+    }
+  }
+
+  /** The action may add and remove calls. */
+  void forEachCall(Consumer<Call> action) {
+    List.copyOf(calls).forEach(action);
+  }
+
+  /** Tells the calls that the Locker is closed, and gives them time to end. Callers use it. */
   void close() {
     isClosed = true;
-    long until = loop.clock.now() + Hold.RELEASE_MS;
-    List<Hold> ending = new ArrayList<>();
-    var begun = new CountDownLatch(1);
+    long until = clock.now() + Waits.RELEASE_MS;
+    List<CountDownLatch> ending = new ArrayList<>();
+    var told = new CountDownLatch(1);
     loop.post(() -> {
-      holds.stream().filter(hold -> !hold.isInBlock() && !hold.claim.isMark()).forEach(ending::add);
-      ending.forEach(hold -> hold.fail(LockerClosedException::new));
-      List.copyOf(queries).forEach(query -> query.fail(LockerClosedException::new));
-      begun.countDown();
+      forEachCall(call -> call.onLockerClosed(ending::add));
+      told.countDown();
     });
-    Waits.uninterruptibly(begun, Hold.RELEASE_MS);
-    if (begun.getCount() == 0) {
-      ending.forEach(hold -> Waits.uninterruptibly(hold.ended, until - loop.clock.now()));
+    if (Waits.uninterruptibly(told, Waits.RELEASE_MS)) {
+      ending.forEach(ended -> Waits.uninterruptibly(ended, until - clock.now()));
     }
   }
 
-  /** Returns how long a connection, and with it the thread, outlasts its last use. */
-  long idleMs() {
-    return isClosed || fake != null ? 0 : IDLE_MS;
+  /** Returns a pipeline for acquires that has room for another subscription. */
+  Pipeline pipelineWithRoom() {
+    for (Pipeline pipeline : acquires) {
+      if (pipeline.reservedSubscriptions < maxSubscriptions) {
+        return pipeline;
+      }
+    }
+    acquires.add(new Pipeline(loop, connector, this, false));
+    return acquires.getLast();
   }
 
   /** Says why a request on a pipeline has got no answer. */
@@ -88,27 +92,31 @@ final class Engine implements Loop.Owner {
     return problem.isEmpty() ? "no node has answered in time" : problem;
   }
 
-  boolean isBusy() {
-    return !holds.isEmpty() || !sessions.isEmpty();
+  /** Ends the pauses between attempts to connect, because the next one may succeed. */
+  void retryNow() {
+    renewals.retryNow();
+    acquires.forEach(Pipeline::retryNow);
   }
 
-  Pipeline pipelineForWait() {
-    for (Pipeline pipeline : acquires) {
-      if (pipeline.acquires < maxWaits) {
-        return pipeline;
-      }
-    }
-    acquires.add(new Pipeline(this, false));
-    return acquires.get(acquires.size() - 1);
+  @Override
+  public boolean needsRenewals() {
+    return callsThatNeedRenewals > 0;
   }
 
-  void onRenewalsConnected() {
-    holds.forEach(Hold::tryToEnter);
+  @Override
+  public long idleMs() {
+    return isClosed ? 0 : connector.idleMs();
   }
 
-  void onRefused(NodeError error) {
-    failAcquires(() -> new MisconfiguredException(
-        "check the addresses, the login and TLS: " + error.getMessage()));
+  @Override
+  public void onRenewalsConnected() {
+    forEachCall(Call::onRenewalsConnected);
+  }
+
+  @Override
+  public void onRefused(NodeError error) {
+    String message = "check the addresses, the login and TLS: " + error.getMessage();
+    forEachCall(call -> call.fail(() -> new MisconfiguredException(message)));
   }
 
   @Override
@@ -117,18 +125,13 @@ final class Engine implements Loop.Owner {
     List.copyOf(acquires).forEach(Pipeline::flush);
   }
 
-  /** Gives an unexpected error to the waiting callers. Running blocks keep their locks. */
   @Override
   public void recover(Throwable cause) {
     String message = "unexpected error in the package coordd: " + cause;
-    warn(message);
-    failAcquires(() -> (CoorddException) new CoorddException(message).initCause(cause));
+    log.warn(message);
+    forEachCall(
+        call -> call.fail(() -> (CoorddException) new CoorddException(message).initCause(cause)));
     renewals.reset(new NodeError(message));
     acquires.forEach(pipeline -> pipeline.reset(new NodeError(message)));
-  }
-
-  private void failAcquires(Supplier<CoorddException> error) {
-    List.copyOf(holds).forEach(hold -> hold.fail(error));
-    List.copyOf(queries).forEach(query -> query.fail(error));
   }
 }

@@ -12,14 +12,16 @@ import java.util.function.Supplier;
 final class Events {
   static final int MAX_QUEUED = 10_000;
 
-  private final Engine engine;
+  private final Clock clock;
+  private final Log log;
   private final Consumer<Event> hook;
   private final Executor thread = Loop.serialExecutor("coordd-events", MAX_QUEUED);
   private boolean hasDropped;
 
   /** The hook may be null. */
-  Events(Engine engine, Consumer<Event> hook) {
-    this.engine = engine;
+  Events(Clock clock, Log log, Consumer<Event> hook) {
+    this.clock = clock;
+    this.log = log;
     this.hook = hook;
   }
 
@@ -28,14 +30,14 @@ final class Events {
     if (hook == null || claim.isMark()) {
       return;
     }
-    var duration = Duration.ofMillis(engine.loop.clock.now() - since);
+    var duration = Duration.ofMillis(clock.now() - since);
     var delivered = new CompletableFuture<Void>();
     try {
       thread.execute(() -> {
         try {
           hook.accept(new Event(kind, claim.names(), duration, error == null ? null : error.get()));
         } catch (Throwable e) { // Other languages of the JVM also throw checked exceptions.
-          Engine.LOG.log(Level.WARNING, "the hook of the Locker has failed", e);
+          Log.LOGGER.log(Level.WARNING, "the hook of the Locker has failed", e);
         } finally {
           delivered.complete(null);
         }
@@ -43,10 +45,10 @@ final class Events {
       Exit.delayFor(delivered);
     } catch (RejectedExecutionException e) {
       if (!hasDropped) {
-        engine.warn("the hook of the Locker is too slow, so events are dropped");
+        log.warn("the hook of the Locker is too slow, so events are dropped");
       }
       hasDropped = true;
-    } catch (OutOfMemoryError expected) {
+    } catch (OutOfMemoryError _) {
       // The event stays queued until a thread can be started.
     }
   }

@@ -42,7 +42,7 @@ final class Exit {
       } else {
         Runtime.getRuntime().removeShutdownHook(HOOK);
       }
-    } catch (IllegalStateException expected) {
+    } catch (IllegalStateException _) {
       // The exit has begun. A close that another hook makes waits in that hook.
     }
   }
@@ -53,8 +53,8 @@ final class Exit {
       all = CompletableFuture.allOf(PENDING.toArray(CompletableFuture<?>[]::new));
     }
     try {
-      all.get(Hold.RELEASE_MS, TimeUnit.MILLISECONDS);
-    } catch (InterruptedException | ExecutionException | TimeoutException expected) {
+      all.get(Waits.RELEASE_MS, TimeUnit.MILLISECONDS);
+    } catch (InterruptedException | ExecutionException | TimeoutException _) {
       // The remaining sessions expire.
     }
   }

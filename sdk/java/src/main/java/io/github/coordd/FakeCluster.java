@@ -15,7 +15,7 @@ import java.util.Set;
  * Answers the commands of a {@link FakeLocker} in memory, on the engine's thread. It relies on the
  * rule that a session has one acquire, and uses one ID for both.
  */
-final class FakeCluster {
+final class FakeCluster implements Connector {
   private static final String EXCLUSIVE = "exclusive";
   private static final String SHARED = "shared";
 
@@ -73,8 +73,20 @@ final class FakeCluster {
     timer = engine.loop.new Timer(this::advance);
   }
 
-  Link connect(Pipeline pipeline) {
-    return new FakeLink(pipeline);
+  @Override
+  public long prepare() {
+    return 0;
+  }
+
+  @Override
+  public Runnable connect(Client client) {
+    client.onConnected(new FakeLink(client));
+    return () -> {};
+  }
+
+  @Override
+  public long idleMs() {
+    return 0; // The thread of a test's Locker should end with its last block.
   }
 
   /** Runs commands or a control at the current time. */
@@ -103,13 +115,16 @@ final class FakeCluster {
     require(holders(name).stream().anyMatch(one -> one.deadline != Loop.NEVER), name,
         "is not held by this Locker");
     queue(name).stream().filter(one -> one.token != 0).toList().forEach(this::remove);
-    engine.sessions.stream().filter(session -> !entries.containsKey(session.id)).toList()
-        .forEach(session -> session.lose("it was revoked"));
+    engine.forEachCall(call -> { // A real cluster would report the loss only at the next renewal.
+      if (call instanceof Session session && !entries.containsKey(session.id)) {
+        session.lose(Session.FORCED);
+      }
+    });
   }
 
   void setAvailable(boolean available) {
     isAvailable = available;
-    engine.nodes.discoveries++; // This ends the pause of the renewals.
+    engine.retryNow();
   }
 
   private static void require(boolean isValid, String name, String problem) {
@@ -120,14 +135,14 @@ final class FakeCluster {
 
   /** Ends what has expired, and serves the queues. Only waiters need the timer. */
   private void advance() {
-    now = engine.loop.clock.now();
+    now = engine.clock.now();
     entries.values().stream().filter(one -> one.freeAt() <= now).toList().forEach(this::remove);
     boolean hasWaiters = false;
     long next = Loop.NEVER;
     for (Entry entry : entries.values()) {
       if (entry.token == 0 && !entry.names.isEmpty() && isAvailable && isNext(entry)) {
         grant(entry);
-        entry.subscriber.push(List.of("granted", entry.names.get(0), entry.id, state(entry)));
+        entry.subscriber.push(List.of("granted", entry.names.getFirst(), entry.id, state(entry)));
       }
       hasWaiters |= entry.token == 0 && !entry.names.isEmpty();
       next = Math.min(next, entry.freeAt());
@@ -136,7 +151,7 @@ final class FakeCluster {
   }
 
   private Object execute(List<Object> command, FakeLink link) {
-    String verb = command.get(0).toString();
+    String verb = command.getFirst().toString();
     if (!isAvailable && !verb.equals("SESSION.CLOSE")) { // A test should not wait for a close.
       // A renewal is repeated after LOADING, and a call fails at once after LIMIT.
       return new ReplyError((verb.equals("SESSION.RENEW") ? "LOADING" : "LIMIT")
@@ -174,8 +189,8 @@ final class FakeCluster {
   }
 
   private Object acquire(List<Object> command, FakeLink link) {
-    boolean isMulti = command.get(0).equals("LOCK.MACQUIRE");
-    boolean isPermit = command.get(0).equals("SEMAPHORE.ACQUIRE");
+    boolean isMulti = command.getFirst().equals("LOCK.MACQUIRE");
+    boolean isPermit = command.getFirst().equals("SEMAPHORE.ACQUIRE");
     int namesEnd = isMulti ? 2 + (Integer) command.get(1) : 2;
     Map<Object, Object> options = new HashMap<>();
     for (var words = command.listIterator(isPermit ? 3 : namesEnd); words.hasNext(); ) {
@@ -244,7 +259,7 @@ final class FakeCluster {
   }
 
   private void grant(Entry entry) {
-    Entry first = queue(entry.names.get(0)).iterator().next();
+    Entry first = queue(entry.names.getFirst()).iterator().next();
     entry.token = entry.mode.equals(SHARED) && first != entry ? first.token : ++lastToken;
     entry.grantedAt = now;
   }
@@ -293,18 +308,18 @@ final class FakeCluster {
 
   /** It replies in a later turn of the loop, as a socket does. */
   private final class FakeLink implements Link {
-    private final Pipeline pipeline;
+    private final Client client;
     private boolean isOpen = true;
 
-    FakeLink(Pipeline pipeline) {
-      this.pipeline = pipeline;
+    FakeLink(Client client) {
+      this.client = client;
     }
 
     @Override
     public void send(List<List<Object>> commands) {
       engine.loop.post(() -> apply(() -> {
         for (int i = 0; i < commands.size() && isOpen; i++) {
-          pipeline.onReply(execute(commands.get(i), this), 0);
+          client.onReply(execute(commands.get(i), this));
         }
       }));
     }
@@ -316,7 +331,7 @@ final class FakeCluster {
 
     void push(List<Object> items) {
       if (isOpen) {
-        pipeline.onPush(new Push(items));
+        client.onPush(new Push(items));
       }
     }
   }

@@ -1,6 +1,5 @@
 package io.github.coordd;
 
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -31,9 +30,8 @@ public final class FakeLocker extends Locker {
    * @param onEvent as in {@link Locker.Builder#onEvent}
    */
   public FakeLocker(Consumer<Event> onEvent) {
-    super(new Engine(new Settings(Map.of(), Map.of()), Clock.SYSTEM, onEvent));
-    cluster = new FakeCluster(engine);
-    engine.fake = cluster;
+    super(new Engine(Clock.SYSTEM, onEvent, FakeCluster::new));
+    cluster = (FakeCluster) engine.connector;
   }
 
   /**
@@ -43,7 +41,7 @@ public final class FakeLocker extends Locker {
    * @throws IllegalStateException if the name is in use
    */
   public void take(String name) {
-    Claim.checkName("name", name);
+    Arguments.checkName("name", name);
     control(() -> cluster.take(name));
   }
 

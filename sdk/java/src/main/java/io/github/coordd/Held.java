@@ -10,12 +10,10 @@ import java.util.List;
  * writes with the {@link #token}.
  */
 public final class Held implements AutoCloseable {
-  private final Hold hold;
-  private final long token;
+  private final Block block;
 
-  Held(Hold hold, long token) {
-    this.hold = hold;
-    this.token = token;
+  Held(Block block) {
+    this.block = block;
   }
 
   /**
@@ -25,7 +23,7 @@ public final class Held implements AutoCloseable {
    * @return a number that is higher for each exclusive grant of the lock
    */
   public long token() {
-    return token;
+    return block.token;
   }
 
   /**
@@ -35,7 +33,7 @@ public final class Held implements AutoCloseable {
    * @return each name once, sorted by its bytes in UTF-8. The list cannot be changed.
    */
   public List<String> names() {
-    return hold.claim.names();
+    return block.claim.names();
   }
 
   /**
@@ -44,7 +42,7 @@ public final class Held implements AutoCloseable {
    * @throws LockLostException if the lock was lost or released
    */
   public void check() {
-    hold.check(0);
+    block.check(0);
   }
 
   /**
@@ -58,7 +56,7 @@ public final class Held implements AutoCloseable {
    * @throws IllegalArgumentException if the margin is negative
    */
   public void check(Duration margin) {
-    hold.check(Clock.toMillis("margin", margin));
+    block.check(Clock.toMillis("margin", margin));
   }
 
   /**
@@ -67,7 +65,7 @@ public final class Held implements AutoCloseable {
    * does not lift the maximum hold time, and never fails.
    */
   public void done() {
-    hold.isDone = true;
+    block.isDone = true;
   }
 
   /**
@@ -80,7 +78,7 @@ public final class Held implements AutoCloseable {
    * @throws IllegalArgumentException if the timeout is negative
    */
   public boolean waitLost(Duration timeout) throws InterruptedException {
-    return hold.waitLost(Clock.toMillis("timeout", timeout));
+    return block.waitLost(Clock.toMillis("timeout", timeout));
   }
 
   /**
@@ -93,6 +91,6 @@ public final class Held implements AutoCloseable {
    */
   @Override
   public void close() {
-    hold.release();
+    block.release();
   }
 }

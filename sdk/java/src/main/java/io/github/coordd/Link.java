@@ -9,4 +9,7 @@ interface Link {
 
   /** {@code keepWaits} tells the node that the client lives, so that its waits stay queued. */
   void close(boolean keepWaits);
+
+  /** Makes new connections prefer other nodes, after this one has been closed for an error. */
+  default void avoidNode(NodeError error) {}
 }

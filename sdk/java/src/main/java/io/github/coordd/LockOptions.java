@@ -91,7 +91,7 @@ public final class LockOptions {
    * @throws IllegalArgumentException if the text is too long
    */
   public LockOptions withMeta(String meta) {
-    Claim.require(meta.getBytes(StandardCharsets.UTF_8).length <= 1024,
+    Arguments.require(meta.getBytes(StandardCharsets.UTF_8).length <= 1024,
         "meta must have at most 1024 bytes");
     return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs);
   }

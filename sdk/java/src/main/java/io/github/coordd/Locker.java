@@ -112,7 +112,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   public Held lockAll(Collection<String> names, Duration wait, LockOptions options)
       throws InterruptedException {
     // As an overload of lock, it would make a call with Mockito's any() ambiguous.
-    return new Hold(engine, Claim.lock(names, wait, options)).acquire();
+    return acquire(Claim.lock(names, wait, options));
   }
 
   /**
@@ -142,7 +142,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    */
   public Held permit(String name, int limit, Duration wait, LockOptions options)
       throws InterruptedException {
-    return new Hold(engine, Claim.permit(name, limit, wait, options)).acquire();
+    return acquire(Claim.permit(name, limit, wait, options));
   }
 
   /**
@@ -227,7 +227,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   public <E extends Exception> Outcome once(String name, String tick, Duration wait,
       LockOptions options, Work<E> work) throws E, InterruptedException {
     Objects.requireNonNull(work, "work");
-    return new Once(engine, name, tick, wait, options).run(work);
+    return new Once(engine, name, tick, wait, options).<E>run(work::run);
   }
 
   /**
@@ -243,7 +243,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @throws IllegalArgumentException if the name is empty or too long
    */
   public Optional<Holder> holder(String name) throws InterruptedException {
-    Claim.checkName("name", name);
+    Arguments.checkName("name", name);
     return Query.holder(engine, name);
   }
 
@@ -256,6 +256,10 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   @Override
   public void close() {
     engine.close();
+  }
+
+  private Held acquire(Claim claim) throws InterruptedException {
+    return new Held(new Acquire(engine, claim).run());
   }
 
   /**
@@ -381,7 +385,8 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
     }
 
     private Engine engine() {
-      return new Engine(new Settings(arguments, System.getenv()), Clock.SYSTEM, hook);
+      var settings = new Settings(arguments, System.getenv());
+      return new Engine(Clock.SYSTEM, hook, engine -> new Dialer(new Nodes(engine, settings)));
     }
 
     private Builder set(String name, Object value) {

@@ -110,7 +110,7 @@ final class Loop {
           LockSupport.parkNanos(ERROR_PAUSE_NANOS);
         }
       } while (failure != null || !timers.isEmpty() || !opened.keys().isEmpty() || !tryToEnd());
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // Only the close has failed.
     }
   }

@@ -25,9 +25,9 @@ class NodeError extends IOException {
 
   /** A node belongs to another cluster than the pinned one. */
   static final class OtherCluster extends NodeError {
-    final Nodes.Cluster cluster;
+    final Cluster cluster;
 
-    OtherCluster(Nodes.Cluster cluster) {
+    OtherCluster(Cluster cluster) {
       super("the node belongs to another cluster, " + cluster.id());
       this.cluster = cluster;
     }

@@ -9,42 +9,46 @@ import java.util.concurrent.CountDownLatch;
 final class Once {
   private static final String SEPARATOR = "#once:";
 
+  /** The public {@link Locker.Work}, which this class cannot name without a cycle. */
+  interface Job<E extends Exception> {
+    void run(Held held) throws E, InterruptedException;
+  }
+
   private final Engine engine;
   private final Claim job;
   private final String markName;
   private final Claim mark;
 
   Once(Engine engine, String name, String tick, Duration wait, LockOptions options) {
-    Claim.require(!tick.isEmpty() && !tick.contains(SEPARATOR),
+    Arguments.require(!tick.isEmpty() && !tick.contains(SEPARATOR),
         "tick must not be empty or contain " + SEPARATOR);
-    Claim.require(!options.shared && options.atLeastMs == 0,
+    Arguments.require(!options.shared && options.atLeastMs == 0,
         "once does not accept the options shared and atLeast");
     this.engine = engine;
     job = Claim.lock(List.of(name), wait, options.withoutKeep());
     markName = name + SEPARATOR + tick;
-    Claim.checkName("NAME" + SEPARATOR + "TICK", markName);
+    Arguments.checkName("NAME" + SEPARATOR + "TICK", markName);
     mark = Claim.mark(markName, options.keepMs == 0 ? Clock.DAY_MS : options.keepMs, options);
   }
 
-  <E extends Exception> Outcome run(Locker.Work<E> work) throws E, InterruptedException {
+  <E extends Exception> Outcome run(Job<E> work) throws E, InterruptedException {
     if (isMarked()) {
       return Outcome.ALREADY_DONE;
     }
-    var hold = new Hold(engine, job);
-    Held held;
+    Block block;
     try {
-      held = hold.acquire();
-    } catch (LockBusyException e) {
+      block = new Acquire(engine, job).run();
+    } catch (LockBusyException _) {
       return isMarked() ? Outcome.ALREADY_DONE : Outcome.RUNNING_ELSEWHERE;
     }
-    try (held) {
+    try (var held = new Held(block)) {
       if (isMarked()) { // Another runner has finished since the first reading.
         held.done();
         return Outcome.ALREADY_DONE;
       }
-      hold.endIfLost();
+      block.endIfLost();
       work.run(held);
-      hold.endIfLost();
+      block.endIfLost();
       held.done();
       setMark();
       return Outcome.RAN;
@@ -57,20 +61,20 @@ final class Once {
 
   /** It throws nothing, because an error would make the caller repeat finished work. */
   private void setMark() {
-    Clock clock = engine.loop.clock;
+    Clock clock = engine.clock;
     long until = clock.now() + job.options().ttlMs;
     boolean isInterrupted = Thread.interrupted();
     for (int failures = 1; ; failures++) {
       try {
-        new Hold(engine, mark).acquire().close();
+        new Acquire(engine, mark).run().release();
         break;
-      } catch (LockBusyException | LockLostException expected) {
+      } catch (LockBusyException | LockLostException _) {
         break; // The mark has been granted, and it outlasts its hold.
       } catch (InterruptedException e) {
         isInterrupted = true;
       } catch (CoorddException e) {
         if (!(e instanceof UnavailableException) || clock.now() >= until) {
-          Engine.LOG.log(Level.WARNING, "the work has finished, but may run again, because the "
+          Log.LOGGER.log(Level.WARNING, "the work has finished, but may run again, because the "
               + "mark " + mark.label() + " could not be set: " + e.getMessage());
           break;
         }

@@ -6,50 +6,54 @@ import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Queue;
+import java.util.SequencedMap;
 import java.util.Set;
 
-/** Sends requests in batches on one connection, and repeats them until they are answered. */
-final class Pipeline implements Connection.Listener {
-  private static final int MAX_BATCH = 128;
+/** Sends requests in batches on one link, and repeats them until they are answered. */
+final class Pipeline implements Connector.Client {
+  static final int MAX_BATCH = 128;
 
-  /** After this much silence, a connection with waits checks its node. */
+  /** After this much silence, a link with subscribers checks its node. */
   private static final long PROBE_MS = 500;
 
   /** This is long enough for a load balancer to choose another node. */
   private static final long REFUSAL_MS = 1000;
 
-  interface Request {
-    /** Returns the command to send now, or null if the request is not needed any more. */
-    List<Object> command();
+  interface Owner {
+    boolean needsRenewals();
 
-    /** Takes a reply. False means that the request must be repeated at another node. */
-    boolean handle(List<Object> command, Object reply, long sentAt);
+    /** Returns how long a link, and with it the thread, outlasts its last use. */
+    long idleMs();
 
-    /** Submits the request again if it still needs the answer to this command. */
-    void repeat(List<Object> command);
+    void onRenewalsConnected();
+
+    /** The nodes have refused every attempt to connect for a while. */
+    void onRefused(NodeError error);
+  }
+
+  /** Gets the pushes about one subject. Its command must be one that needs a working node. */
+  interface Subscriber extends Request {
+    void onPush(Push push);
+
+    /** Submits a request that asks for the pushes again, because the link has been replaced. */
+    void resubscribe();
   }
 
   private record Sent(Request request, List<Object> command) {}
 
-  final boolean renews;
-
-  /** The keys are waiter IDs. */
-  final Map<String, Hold> waits = new LinkedHashMap<>();
-
-  /** Counts the holds that wait here, or may do so once their acquire is answered. */
-  int acquires;
-
-  Link connection;
+  /** Counts the calls that have subscribed here, or may do so once they are answered. */
+  int reservedSubscriptions;
 
   /** Why the last attempt failed, or "" if it did not. */
   volatile String problem = "";
 
-  private final Engine engine;
-  private final Nodes nodes;
+  private final Connector connector;
+  private final Owner owner;
+  private final boolean renews;
   private final Clock clock;
   private final Loop.Timer timer;
+  private final SequencedMap<String, Subscriber> subscribers = new LinkedHashMap<>();
   private final Set<Request> queue = new LinkedHashSet<>();
 
   /** Opens wait for all other requests, so that a backlog has no sessions that could expire. */
@@ -60,90 +64,106 @@ final class Pipeline implements Connection.Listener {
   /** A reply in the batch after which the node is left. */
   private ReplyError refusal;
 
-  private Dial dial;
+  private Link link;
+  private boolean isConnecting;
+  private Runnable cancelAttempt = () -> {};
   private int failures;
-  private int discoveries;
   private long sentAt;
   private long usedAt;
   private long retryAt;
   private long refusedSince = Loop.NEVER;
 
-  Pipeline(Engine engine, boolean renews) {
-    this.engine = engine;
+  Pipeline(Loop loop, Connector connector, Owner owner, boolean renews) {
+    this.connector = connector;
+    this.owner = owner;
     this.renews = renews;
-    nodes = engine.nodes;
-    clock = engine.loop.clock;
-    timer = engine.loop.new Timer(() -> {}); // A flush follows every timer.
+    clock = loop.clock;
+    timer = loop.new Timer(() -> {}); // A flush follows every timer.
   }
 
-  void submit(Request request, boolean isOpen) {
-    (isOpen ? opens : queue).add(request);
+  void submit(Request request) {
+    (request.kind() == Request.Kind.OPEN ? opens : queue).add(request);
   }
 
-  void withdraw(Request request) {
-    queue.remove(request);
-    opens.remove(request);
+  /** Reports whether the request was queued. One that has been sent still gets its reply. */
+  boolean withdraw(Request request) {
+    return queue.remove(request) || opens.remove(request);
   }
 
-  boolean isNeeded() {
-    return renews ? engine.isBusy() : queue.size() + opens.size() + waits.size() > 0;
+  void subscribe(String subject, Subscriber subscriber) {
+    subscribers.put(subject, subscriber);
+  }
+
+  void unsubscribe(String subject) {
+    subscribers.remove(subject);
+  }
+
+  int subscriptions() {
+    return subscribers.size();
+  }
+
+  boolean isConnected() {
+    return link != null;
+  }
+
+  void retryNow() {
+    retryAt = 0;
   }
 
   /** Connects, or sends the next batch, if that is due. */
   void flush() {
-    if (!batch.isEmpty() || dial != null) {
-      return;
+    if (link == null && !isConnecting) {
+      connectIfDue();
     }
-    long now = clock.now();
-    if (connection != null) {
-      send(now);
-    } else if (!isNeeded()) {
-      refusedSince = Loop.NEVER;
-    } else {
-      long due = now < retryAt && discoveries == nodes.discoveries ? retryAt
-          : engine.fake == null ? nodes.resolve() : now;
-      if (now < due) {
-        timer.set(due);
-      } else if (engine.fake != null) {
-        onConnected(engine.fake.connect(this));
-        send(now);
-      } else {
-        dial = new Dial(nodes, this);
-        dial.tryNext();
-      }
+    if (link != null && batch.isEmpty()) {
+      send();
     }
   }
 
-  void onConnected(Link opened) {
-    connection = opened;
-    dial = null;
+  /** Begins again with a new link. */
+  void reset(NodeError error) {
+    if (isConnecting) {
+      cancelAttempt.run();
+      isConnecting = false;
+    }
+    disconnect(error, false);
+  }
+
+  @Override
+  public boolean renews() {
+    return renews;
+  }
+
+  @Override
+  public boolean isNeeded() {
+    return renews ? owner.needsRenewals() : queue.size() + opens.size() + subscribers.size() > 0;
+  }
+
+  @Override
+  public void onConnected(Link opened) {
+    link = opened;
+    isConnecting = false;
     usedAt = clock.now();
     refusedSince = Loop.NEVER;
     if (renews) {
-      engine.onRenewalsConnected();
+      owner.onRenewalsConnected();
     }
   }
 
-  /** The error is a refusal if most endpoints have refused the client. */
-  void onDialFailed(NodeError error) {
-    dial = null;
+  @Override
+  public void onConnectFailed(NodeError error) {
+    isConnecting = false;
     pause(error);
     long now = clock.now();
     refusedSince = error instanceof NodeError.Refused ? Math.min(refusedSince, now) : Loop.NEVER;
     if (now - REFUSAL_MS >= refusedSince) {
       refusedSince = Loop.NEVER;
-      engine.onRefused(error);
+      owner.onRefused(error);
     }
   }
 
   @Override
-  public Timeout timeout() {
-    return nodes.replyTimeout;
-  }
-
-  @Override
-  public void onReply(Object reply, long waitedMs) {
-    nodes.replyTimeout.observe(waitedMs);
+  public void onReply(Object reply) {
     Sent sent = batch.element();
     if (!sent.request.handle(sent.command, reply, sentAt)) {
       refusal = Replies.asError(reply);
@@ -161,12 +181,9 @@ final class Pipeline implements Connection.Listener {
 
   @Override
   public void onPush(Push push) {
-    List<Object> items = push.items();
-    Hold wait = items.size() == 4 ? waits.get(items.get(2)) : null;
-    if (wait != null && items.get(0).equals("granted")) {
-      wait.handleOutcome(items.get(3));
-    } else if (wait != null && items.get(0).equals("refused")) {
-      wait.handleOutcome(new ReplyError(items.get(3).toString()));
+    Subscriber subscriber = subscribers.get(Replies.subjectOf(push));
+    if (subscriber != null) {
+      subscriber.onPush(push);
     }
   }
 
@@ -176,20 +193,44 @@ final class Pipeline implements Connection.Listener {
     disconnect(error, error instanceof NodeError.Silent || error instanceof NodeError.Refused);
   }
 
-  /** Begins again with a new connection. */
-  void reset(NodeError error) {
-    if (dial != null) {
-      dial.cancel();
-      dial = null;
+  private void connectIfDue() {
+    if (!isNeeded()) {
+      refusedSince = Loop.NEVER;
+      return;
     }
-    disconnect(error, false);
+    long now = clock.now();
+    long due = now < retryAt ? retryAt : connector.prepare();
+    if (now < due) {
+      timer.set(due);
+    } else {
+      isConnecting = true;
+      cancelAttempt = connector.connect(this);
+    }
   }
 
-  private void send(long now) {
-    // A node that has stopped sends no push, so one wait asks on behalf of all.
-    if (!waits.isEmpty() && now >= usedAt + PROBE_MS) {
-      submit(waits.values().iterator().next(), false);
+  private void send() {
+    long now = clock.now();
+    // A node that has stopped sends no push, so one subscriber asks on behalf of all.
+    if (!subscribers.isEmpty() && now >= usedAt + PROBE_MS) {
+      submit(subscribers.firstEntry().getValue());
     }
+    fillBatch();
+    if (!batch.isEmpty()) {
+      sentAt = now;
+      link.send(batch.stream().map(Sent::command).toList());
+    } else if (!subscribers.isEmpty()) {
+      timer.set(usedAt + PROBE_MS);
+    } else if (isNeeded()) {
+      timer.set(Loop.NEVER);
+    } else if (now < usedAt + owner.idleMs()) {
+      timer.set(usedAt + owner.idleMs());
+    } else {
+      timer.set(Loop.NEVER);
+      close(false);
+    }
+  }
+
+  private void fillBatch() {
     for (Set<Request> source : List.of(queue, opens)) {
       for (var each = source.iterator(); each.hasNext() && batch.size() < MAX_BATCH; ) {
         Request request = each.next();
@@ -200,46 +241,31 @@ final class Pipeline implements Connection.Listener {
         }
       }
     }
-    if (!batch.isEmpty()) {
-      sentAt = now;
-      connection.send(batch.stream().map(Sent::command).toList());
-    } else if (!waits.isEmpty()) {
-      timer.set(usedAt + PROBE_MS);
-    } else if (isNeeded()) {
-      timer.set(Loop.NEVER);
-    } else if (now < usedAt + engine.idleMs()) {
-      timer.set(usedAt + engine.idleMs());
-    } else {
-      timer.set(Loop.NEVER);
-      close(false);
+  }
+
+  private void close(boolean willResubscribe) {
+    if (link != null) {
+      link.close(willResubscribe);
+      link = null;
     }
   }
 
-  private void close(boolean keepWaits) {
-    if (connection != null) {
-      nodes.connections.remove(connection);
-      connection.close(keepWaits);
-      connection = null;
-    }
-  }
-
-  private void disconnect(NodeError error, boolean leave) {
-    final Link failed = connection;
+  private void disconnect(NodeError error, boolean leavesNode) {
+    final Link failed = link;
     refusal = null;
     close(!renews);
     pause(error);
     for (Sent sent; (sent = batch.poll()) != null; ) {
       sent.request.repeat(sent.command);
     }
-    waits.values().forEach(Hold::resubscribe);
-    if (leave && failed instanceof Connection toNode) {
-      nodes.leave(toNode, error);
+    subscribers.values().forEach(Subscriber::resubscribe);
+    if (leavesNode && failed != null) {
+      failed.avoidNode(error);
     }
   }
 
   private void pause(NodeError error) {
     problem = error.getMessage();
-    discoveries = nodes.discoveries;
     retryAt = clock.now() + Timeout.pauseAfter(++failures);
     timer.set(retryAt);
   }

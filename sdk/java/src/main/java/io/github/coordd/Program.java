@@ -22,7 +22,7 @@ final class Program {
   private static String host() {
     Path kernel = Path.of("/proc/sys/kernel/hostname");
     try { // getLocalHost waits for a resolver, and fails if that does not know the name.
-      return Files.exists(kernel) ? Files.readAllLines(kernel).get(0)
+      return Files.exists(kernel) ? Files.readAllLines(kernel).getFirst()
           : InetAddress.getLocalHost().getHostName();
     } catch (IOException e) {
       return "unknown";

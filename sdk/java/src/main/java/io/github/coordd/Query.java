@@ -3,10 +3,11 @@ package io.github.coordd;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** One {@code LOCK.INFO}, which needs no session. Callers use the static methods. */
-final class Query implements Pipeline.Request {
+final class Query implements Call, Request {
   private final Engine engine;
   private final String name;
   private final List<Object> command;
@@ -56,6 +57,11 @@ final class Query implements Pipeline.Request {
   }
 
   @Override
+  public Kind kind() {
+    return Kind.READ;
+  }
+
+  @Override
   public List<Object> command() {
     return command;
   }
@@ -72,7 +78,7 @@ final class Query implements Pipeline.Request {
     } else if (Replies.LIMIT_CODES.contains(code)) {
       fail(() -> unavailable(text));
     } else {
-      fail(() -> Replies.misconfigured(reply, command, "'" + name + "'"));
+      fail(() -> Replies.misconfigured(Replies.asError(reply), "LOCK.INFO", "'" + name + "'"));
     }
     return true;
   }
@@ -80,11 +86,17 @@ final class Query implements Pipeline.Request {
   @Override
   public void repeat(List<Object> sent) {
     if (ended.getCount() > 0) {
-      engine.opens.submit(this, false);
+      engine.opens.submit(this);
     }
   }
 
-  void fail(Supplier<CoorddException> failure) {
+  @Override
+  public void onLockerClosed(Consumer<CountDownLatch> awaited) {
+    fail(LockerClosedException::new);
+  }
+
+  @Override
+  public void fail(Supplier<CoorddException> failure) {
     if (ended.getCount() > 0) {
       error = failure;
       finish();
@@ -96,9 +108,9 @@ final class Query implements Pipeline.Request {
       String problem = engine.problem(engine.opens);
       fail(() -> unavailable(problem));
     });
-    engine.queries.add(this);
-    timer.set(engine.loop.clock.now() + Hold.ANSWER_MS);
-    engine.opens.submit(this, false);
+    engine.add(this);
+    timer.set(engine.clock.now() + Waits.ANSWER_MS);
+    engine.opens.submit(this);
     if (engine.isClosed) {
       fail(LockerClosedException::new);
     }
@@ -111,7 +123,7 @@ final class Query implements Pipeline.Request {
   private void finish() {
     timer.set(Loop.NEVER);
     engine.opens.withdraw(this);
-    engine.queries.remove(this);
+    engine.remove(this);
     ended.countDown();
   }
 }

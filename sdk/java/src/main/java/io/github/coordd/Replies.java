@@ -1,5 +1,6 @@
 package io.github.coordd;
 
+import io.github.coordd.Resp.Push;
 import io.github.coordd.Resp.ReplyError;
 import java.util.List;
 import java.util.Locale;
@@ -35,6 +36,15 @@ final class Replies {
     return integer(reply, "now_ms") != null && integer(reply, "deadline_ms") != null;
   }
 
+  static boolean isSession(Object reply) {
+    return hasLease(reply) && text(reply, "session") != null && text(reply, "secret") != null;
+  }
+
+  /** Returns what a push is about, which is the ID of a waiter, or null. */
+  static String subjectOf(Push push) {
+    return push.items().size() == 4 && push.items().get(2) instanceof String id ? id : null;
+  }
+
   /** Returns the first word of an error, or "" for any other reply. */
   static String code(Object reply) {
     return reply instanceof ReplyError error ? error.code() : "";
@@ -46,10 +56,9 @@ final class Replies {
   }
 
   /** Returns the error for a refused command. A node's NOPERM names no more than one cause. */
-  static MisconfiguredException misconfigured(Object reply, List<Object> command, String label) {
-    return new MisconfiguredException(asError(reply).text() + (!code(reply).equals("NOPERM") ? ""
-        : "; the call needs the permission " + command.get(0).toString().toLowerCase(Locale.ROOT)
-            + " for " + label));
+  static MisconfiguredException misconfigured(ReplyError error, String verb, String label) {
+    return new MisconfiguredException(error.text() + (!error.code().equals("NOPERM") ? ""
+        : "; the call needs the permission " + verb.toLowerCase(Locale.ROOT) + " for " + label));
   }
 
   /** Returns the first holder in a reply to LOCK.INFO whose hold has not ended. */

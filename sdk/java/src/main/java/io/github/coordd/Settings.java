@@ -27,9 +27,6 @@ final class Settings {
       "(?<scheme>[^:]+)://((?<user>[^:/?#\\s]*)(:(?<password>[^/?#\\s]*))?@)?" + HOST
           + "(:(?<port>\\d+)?)?(?<path>/[^?#]*)?(\\?(?<query>[^#]*))?#?");
 
-  /** A value, and the name of its source for errors. */
-  record Setting(String source, String value) {}
-
   final List<InetSocketAddress> endpoints = new ArrayList<>();
 
   /** The arguments of AUTH, of which the last is the password. It is empty without a login. */
@@ -71,12 +68,7 @@ final class Settings {
 
   /** Returns a note for the error of a refused login. */
   String loginAdvice() {
-    return noteWhiteSpace("the user or the password", login);
-  }
-
-  static String noteWhiteSpace(String what, List<String> values) {
-    boolean isPadded = values.stream().anyMatch(value -> !value.equals(value.strip()));
-    return isPadded ? " (" + what + " begins or ends with white space, such as a line end)" : "";
+    return Setting.noteWhiteSpace("the user or the password", login);
   }
 
   private void addEndpoint(String text) {
@@ -135,8 +127,8 @@ final class Settings {
     // The X of redis://X@HOST is the password, as in redis-cli, unless one is given separately.
     boolean hasUser = urlLogin.size() == 2 || !value("password").isEmpty();
     if (!urlLogin.isEmpty()) {
-      fill("user", given.get("endpoints").source(), hasUser ? urlLogin.get(0) : "");
-      fill("password", given.get("endpoints").source(), urlLogin.get(urlLogin.size() - 1));
+      fill("user", given.get("endpoints").source(), hasUser ? urlLogin.getFirst() : "");
+      fill("password", given.get("endpoints").source(), urlLogin.getLast());
     }
     if (value("password").isEmpty()) {
       require(value("user").isEmpty(), "user", "a user needs a password");

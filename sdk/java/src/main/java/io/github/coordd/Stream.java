@@ -104,7 +104,7 @@ final class Stream {
       if (buffer.hasRemaining()) {
         channel.write(buffer);
       }
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // A node that refuses a client certificate says why and hangs up. The next read gets either.
       buffer.position(buffer.limit());
     }

@@ -1,6 +1,5 @@
 package io.github.coordd;
 
-import io.github.coordd.Settings.Setting;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -74,7 +73,7 @@ final class Tls {
     try {
       var leaf = (X509Certificate) engine.getSession().getPeerCertificates()[0];
       Collection<List<?>> names = leaf.getSubjectAlternativeNames();
-      if (names == null || names.stream().filter(entry -> entry.get(0).equals(DNS_NAME))
+      if (names == null || names.stream().filter(entry -> entry.getFirst().equals(DNS_NAME))
           .map(entry -> entry.get(1).toString())
           .noneMatch(one -> one.equalsIgnoreCase(name) || one.equalsIgnoreCase(wildcard))) {
         throw new SSLException("the certificate of the node is not for " + name);
@@ -108,8 +107,8 @@ final class Tls {
     try {
       KeyStore store = emptyStore();
       if (!pair.isEmpty()) {
-        Certificate[] chain = Pem.certificates(pair.get(0)).toArray(Certificate[]::new);
-        var privateKey = Pem.privateKey(pair.get(1), chain[0].getPublicKey());
+        Certificate[] chain = Pem.certificates(pair.getFirst()).toArray(Certificate[]::new);
+        var privateKey = Pem.privateKey(pair.getLast(), chain[0].getPublicKey());
         store.setKeyEntry("client", privateKey, NO_PASSWORD, chain);
       }
       var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
@@ -137,7 +136,7 @@ final class Tls {
       boolean isPath = file.value().matches("[\\w./\\\\:-]{1,250}\\.(pem|crt|key)");
       throw new MisconfiguredException(file.source() + " must be the path of a readable file"
           + (isPath ? ": " + e.getMessage() : " (the value is hidden because it may be a secret)")
-          + Settings.noteWhiteSpace("the path", List.of(file.value())));
+          + Setting.noteWhiteSpace("the path", List.of(file.value())));
     }
   }
 }

@@ -5,6 +5,12 @@ import java.util.concurrent.TimeUnit;
 
 /** How callers wait for the engine. Each wait has a limit of its own, in case the engine fails. */
 final class Waits {
+  /** How long the end of a block, and then an exit, wait for a close. */
+  static final long RELEASE_MS = 2000;
+
+  /** The time for an answer after the wait has ended, which covers a failover. */
+  static final long ANSWER_MS = 5000;
+
   /** The engine needs up to 7 s after the end of a wait. */
   private static final int GRACE_SECONDS = 10;
 
@@ -26,20 +32,21 @@ final class Waits {
         "the thread of the Locker has not answered in time; the process may be short of CPU");
   }
 
-  /** An interrupt does not end this wait, and stays set. */
-  static void uninterruptibly(CountDownLatch latch, long ms) {
+  /** Reports whether the latch is open. An interrupt does not end this wait, and stays set. */
+  static boolean uninterruptibly(CountDownLatch latch, long ms) {
     long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ms);
     boolean isInterrupted = false;
     for (boolean isWaiting = true; isWaiting; ) {
       try {
         latch.await(end - System.nanoTime(), TimeUnit.NANOSECONDS);
         isWaiting = false;
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         isInterrupted = true;
       }
     }
     if (isInterrupted) {
       Thread.currentThread().interrupt();
     }
+    return latch.getCount() == 0;
   }
 }

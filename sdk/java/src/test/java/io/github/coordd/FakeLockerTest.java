@@ -45,7 +45,7 @@ class FakeLockerTest {
 
   private static int waits(Locker locker) throws Exception {
     var count = new CompletableFuture<Integer>();
-    locker.engine.loop.post(() -> count.complete(locker.engine.opens.waits.size()));
+    locker.engine.loop.post(() -> count.complete(locker.engine.opens.subscriptions()));
     return count.get();
   }
 

@@ -47,6 +47,15 @@ final class FakeNode implements AutoCloseable {
     });
   }
 
+  static Engine engine(Map<String, String> arguments, Clock clock) {
+    var settings = new Settings(arguments, Map.of());
+    return new Engine(clock, null, engine -> new Dialer(new Nodes(engine, settings)));
+  }
+
+  static Nodes nodes(Engine engine) {
+    return ((Dialer) engine.connector).nodes();
+  }
+
   static <T> FutureTask<T> background(Callable<T> work) {
     var task = new FutureTask<>(work);
     var thread = new Thread(task);

@@ -39,13 +39,14 @@ class LockerTest {
   private final AtomicLong suspendedMs = new AtomicLong();
   private FakeNode node;
   private Engine engine;
+  private Nodes nodes;
 
   @BeforeEach
   void startNode() throws IOException {
     node = new FakeNode();
     use(node.address());
-    engine.nodes.replyTimeout.observe(8000); // so that a busy machine causes no repeated request
-    engine.nodes.handshakeTimeout.observe(8000);
+    nodes.replyTimeout.observe(8000); // so that a busy machine causes no repeated request
+    nodes.handshakeTimeout.observe(8000);
   }
 
   @AfterEach
@@ -55,7 +56,8 @@ class LockerTest {
 
   private void use(String endpoints) {
     var clock = new Clock(Clock.SYSTEM::now, () -> Clock.SYSTEM.now() + suspendedMs.get(), false);
-    engine = new Engine(new Settings(Map.of("endpoints", endpoints), Map.of()), clock, null);
+    engine = FakeNode.engine(Map.of("endpoints", endpoints), clock);
+    nodes = FakeNode.nodes(engine);
   }
 
   private Held lock(Duration wait) throws InterruptedException {
@@ -271,7 +273,7 @@ class LockerTest {
     use("silent.test:P,a.test:P,b.test:P".replace("P", node.address().split(":")[1]));
     List<String> hosts = new CopyOnWriteArrayList<>();
     var ended = new CompletableFuture<Void>();
-    engine.nodes.resolver = host -> {
+    nodes.resolver = host -> {
       hosts.add(host);
       if (host.equals("silent.test") || Collections.frequency(hosts, host) > 1) {
         ended.join();
@@ -293,7 +295,7 @@ class LockerTest {
   void newConnectionLooksUpOldNamesOfUnusedEndpoints() throws Exception {
     use(node.address() + ",spare.test:" + node.address().split(":")[1]);
     var lookups = new CountDownLatch(2);
-    engine.nodes.resolver = host -> {
+    nodes.resolver = host -> {
       if (host.equals("spare.test")) {
         lookups.countDown();
       }
@@ -370,7 +372,7 @@ class LockerTest {
 
   @Test
   void burstOfWaitsOverfillsNoConnection() throws Exception {
-    engine.maxWaits = 4;
+    engine.maxSubscriptions = 4;
     var places = new AtomicLong();
     Map<Thread, Integer> waitsByConnection = new ConcurrentHashMap<>();
     node.replies.put("LOCK.AWAIT", () -> FakeNode.QUEUED);
@@ -379,7 +381,7 @@ class LockerTest {
       return FakeNode.map("queued", 1, "waiter", places.incrementAndGet() + "-0");
     });
     Claim claim = Claim.lock(List.of("a"), FOREVER, LockOptions.defaults());
-    engine.loop.post(() -> IntStream.range(0, 13).forEach(i -> new Hold(engine, claim).start()));
+    engine.loop.post(() -> IntStream.range(0, 13).forEach(_ -> new Acquire(engine, claim).start()));
     while (places.get() < 13) {
       Thread.sleep(10);
     }
@@ -551,7 +553,7 @@ class LockerTest {
       use(node.address() + "," + second.address());
       node.replies.put("LOCK.ACQUIRE", () -> "");
       lock(FOREVER).close();
-      assertTrue(engine.nodes.replyTimeout.currentMs() > 1000);
+      assertTrue(nodes.replyTimeout.currentMs() > 1000);
       assertEquals(1, second.count("LOCK.ACQUIRE"));
       assertEquals(0, second.count("SESSION.OPEN"));
       assertEquals(0, node.count("SESSION.CLOSE"));

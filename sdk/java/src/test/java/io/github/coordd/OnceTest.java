@@ -98,7 +98,7 @@ class OnceTest {
       node.replies.put("LOCK.ACQUIRE",
           () -> node.count("LOCK.ACQUIRE") == 2 ? "-" + code + " no\r\n" : FakeNode.GRANT);
       Locker real = Locker.builder().endpoints(node.address()).build();
-      real.engine.nodes.replyTimeout.observe(8000); // so that a busy machine repeats no request
+      FakeNode.nodes(real.engine).replyTimeout.observe(8000); // A busy machine repeats no request.
       assertEquals(Outcome.RAN, real.once("job", 1, NOTHING));
       assertEquals(attempts, node.count("LOCK.ACQUIRE job#once:1 ATLEAST 86400000 SESSION"));
       assertEquals("SESSION.CLOSE 1-0 s", node.requests.get(node.requests.size() - 1));

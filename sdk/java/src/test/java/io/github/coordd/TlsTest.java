@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import io.github.coordd.Settings.Setting;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -139,17 +138,15 @@ class TlsTest {
   void checksHostNamesWithDotOrUnderscore(String host, boolean matches) throws Throwable {
     makePair("client", PKCS8_EC);
     try (var node = node()) {
-      var settings = new Settings(Map.of("endpoints", node.address().replace("127.0.0.1", host),
+      var engine = FakeNode.engine(Map.of("endpoints", node.address().replace("127.0.0.1", host),
           "tlsCa", directory + "/node.crt", "clientCert", directory + "/client.crt",
-          "clientKey", directory + "/client.key"), Map.of());
-      var engine = new Engine(settings, Clock.SYSTEM, null);
-      engine.nodes.resolver = name -> InetAddress.getAllByName("127.0.0.1");
-      var hold = new Hold(engine,
-          Claim.lock(List.of("a"), Duration.ofSeconds(20), LockOptions.defaults()));
+          "clientKey", directory + "/client.key"), Clock.SYSTEM);
+      FakeNode.nodes(engine).resolver = _ -> InetAddress.getAllByName("127.0.0.1");
+      var locker = new Locker(engine);
       if (matches) {
-        hold.acquire().close();
+        locker.lock("a", Duration.ofSeconds(20)).close();
       } else {
-        assertThrows(MisconfiguredException.class, hold::acquire);
+        assertThrows(MisconfiguredException.class, () -> locker.lock("a", Duration.ofSeconds(20)));
       }
       assertEquals(matches, !node.requests.isEmpty());
     }

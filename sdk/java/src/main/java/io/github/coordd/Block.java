@@ -1,0 +1,126 @@
+package io.github.coordd;
+
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * A granted lock while its work runs. Callers use the methods from {@link #check} to
+ * {@link #release}. The other methods run on the engine's thread.
+ */
+final class Block implements Call, Session.Owner {
+  private enum State {
+    RUNNING, // The work runs, even if the lock is lost.
+    CLOSING,
+    ENDED
+  }
+
+  final Claim claim;
+  final long token;
+
+  /** The result of the work is durable. */
+  volatile boolean isDone;
+
+  private final Engine engine;
+  private final Clock clock;
+  private final Session session;
+  private final long enteredAt;
+  private final CountDownLatch ended;
+  private final CountDownLatch lostOrReleased = new CountDownLatch(1);
+  private final AtomicBoolean isReleased = new AtomicBoolean();
+  private volatile boolean wasLostAtRelease;
+  private State state = State.RUNNING;
+
+  /** Takes over the session of an acquire. It counts {@code ended} down once that is closed. */
+  Block(Engine engine, Claim claim, Session session, long token, CountDownLatch ended) {
+    this.engine = engine;
+    this.claim = claim;
+    this.session = session;
+    this.token = token;
+    this.ended = ended;
+    clock = engine.clock;
+    enteredAt = clock.now();
+    engine.add(this);
+    session.owner = this;
+    session.beginWork();
+  }
+
+  void check(long marginMs) {
+    long now = clock.exactNow();
+    if (isReleased.get()) {
+      throw new LockLostException(claim.label() + " has been released");
+    } else if (session.isLost(now)) {
+      throw lossError();
+    }
+    long leftMs = session.deadline() - now;
+    if (leftMs <= marginMs) {
+      throw new LockLostException(claim.label() + " is safe for only " + leftMs + " ms more");
+    }
+  }
+
+  boolean waitLost(long timeoutMs) throws InterruptedException {
+    long now = clock.exactNow();
+    long end = now + timeoutMs;
+    // It also wakes at the deadline, so that the loss does not depend on the engine's thread.
+    while (!session.isLost(now) && !lostOrReleased.await(
+        Math.min(end, session.deadline()) - now, TimeUnit.MILLISECONDS)) {
+      now = clock.exactNow();
+      if (now >= end) {
+        return session.isLost(now);
+      }
+    }
+    return true;
+  }
+
+  /** Releases the lock and throws its loss, if the end of the block would. */
+  void endIfLost() {
+    if (!isDone && (isReleased.get() ? wasLostAtRelease : session.isLost(clock.exactNow()))) {
+      release();
+      throw lossError(); // The work may have closed the hold, and caught that loss.
+    }
+  }
+
+  /** Closes the session once, and throws the loss that has preceded the first call. */
+  void release() {
+    if (!isReleased.getAndSet(true)) {
+      wasLostAtRelease = session.isLost(clock.exactNow());
+      lostOrReleased.countDown();
+      engine.loop.post(this::close);
+      Waits.uninterruptibly(ended, Waits.RELEASE_MS);
+      if (wasLostAtRelease && !isDone) {
+        throw lossError();
+      }
+    }
+  }
+
+  void close() {
+    if (state != State.RUNNING) {
+      return;
+    }
+    state = State.CLOSING;
+    if (session.loss() != null) {
+      session.lose(session.loss()); // This reports a loss that only the caller has noticed.
+    } else {
+      engine.events.report(Event.Kind.RELEASED, claim, enteredAt, null);
+    }
+    session.close();
+  }
+
+  @Override
+  public void onLost() {
+    lostOrReleased.countDown();
+    engine.log.warn(lossError().getMessage());
+    engine.events.report(Event.Kind.LOST, claim, enteredAt, this::lossError);
+  }
+
+  @Override
+  public void onClosed() {
+    state = State.ENDED;
+    engine.remove(this);
+    ended.countDown();
+  }
+
+  private LockLostException lossError() {
+    return new LockLostException(claim.label() + " was lost, because " + session.loss());
+  }
+}
