@@ -68,6 +68,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private Block block;
 
   private Supplier<CoorddException> error;
+  private Runnable onResult = () -> {};
 
   Acquire(Engine engine, Claim claim) {
     this.engine = engine;
@@ -85,12 +86,15 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     engine.loop.post(this::start);
     try {
       if (!Waits.forResult(hasResult, claim.waitMs())) {
-        engine.loop.post(() -> fail(Waits::noResult)); // for the hook
-        abandonAndWait();
+        engine.loop.post(() -> {
+          fail(Waits::noResult); // for the hook
+          abandon();
+        });
         throw Waits.noResult();
       }
     } catch (InterruptedException e) {
-      abandonAndWait();
+      engine.loop.post(this::abandon);
+      Waits.uninterruptibly(closed, Waits.RELEASE_MS);
       throw e;
     }
     if (error != null) {
@@ -100,9 +104,16 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     return block;
   }
 
-  private void abandonAndWait() {
-    engine.loop.post(this::abandon);
-    Waits.uninterruptibly(closed, Waits.RELEASE_MS);
+  /** Starts an acquire for another call, whose functions get the result. */
+  void start(Consumer<Block> onGranted, Consumer<CoorddException> onFailed) {
+    onResult = () -> {
+      if (block != null) {
+        onGranted.accept(block);
+      } else {
+        onFailed.accept(error.get());
+      }
+    };
+    start();
   }
 
   void start() {
@@ -283,11 +294,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
       return;
     }
     if (claim.options().maxHoldMs > 0) {
-      session.limit(untilMs);
-      if (state == State.WAITING) {
-        // The allowance for drift during the wait would shorten the hold.
-        session.renewBy(clock.now());
-      }
+      session.limit(untilMs, claim.options().maxHoldMs);
     }
     change(State.GRANTED);
     token = granted;
@@ -415,6 +422,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     if (block == null) {
       closed.countDown();
     }
+    onResult.run();
   }
 
   private CoorddException refusalError(ReplyError refusal, String verb) {

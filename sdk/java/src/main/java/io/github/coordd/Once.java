@@ -3,7 +3,6 @@ package io.github.coordd;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 
 /** One call of {@link Locker#once}. It runs on the caller's thread. */
 final class Once {
@@ -61,29 +60,8 @@ final class Once {
 
   /** It throws nothing, because an error would make the caller repeat finished work. */
   private void setMark() {
-    Clock clock = engine.clock;
-    long until = clock.now() + job.options().ttlMs;
-    boolean isInterrupted = Thread.interrupted();
-    for (int failures = 1; ; failures++) {
-      try {
-        new Acquire(engine, mark).run().release();
-        break;
-      } catch (LockBusyException | LockLostException _) {
-        break; // The mark has been granted, and it outlasts its hold.
-      } catch (InterruptedException e) {
-        isInterrupted = true;
-      } catch (CoorddException e) {
-        if (!(e instanceof UnavailableException) || clock.now() >= until) {
-          Log.LOGGER.log(Level.WARNING, "the work has finished, but may run again, because the "
-              + "mark " + mark.label() + " could not be set: " + e.getMessage());
-          break;
-        }
-        Waits.uninterruptibly(new CountDownLatch(1), Timeout.pauseAfter(failures));
-        isInterrupted |= Thread.interrupted();
-      }
-    }
-    if (isInterrupted) {
-      Thread.currentThread().interrupt();
-    }
+    new Marker(engine, mark).run().ifPresent(error -> Log.LOGGER.log(Level.WARNING,
+        "the work has finished, but may run again, because the mark " + mark.label()
+            + " could not be set: " + error.getMessage()));
   }
 }

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * {@link #deadline}, {@link #isLost} and {@link #loss}.
  */
 final class Session implements Call, Request {
-  static final String FORCED = "it was revoked";
+  static final String FORCED = "it was taken away by force";
 
   /** See "Lease arithmetic" in docs/guarantees.md. */
   private static final long MARGIN_MS = 20 + Clock.RESOLUTION_MS;
@@ -119,9 +119,11 @@ final class Session implements Call, Request {
   }
 
   /** Takes the end of the maximum hold time from a grant. */
-  void limit(long untilMs) {
+  void limit(long untilMs, long maxHoldMs) {
     clusterUntilMs = untilMs;
     computeDeadline();
+    // The allowance for drift grows with the age of the last reply, and shortens the hold.
+    renewBy(sentAt + maxHoldMs / 4);
   }
 
   /** Renews no later than at this time, unless a renewal is on its way. */

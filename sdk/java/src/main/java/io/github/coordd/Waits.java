@@ -26,6 +26,15 @@ final class Waits {
     return hasResult;
   }
 
+  /** Is like {@link #forResult}, but an interrupt does not end it, and stays set. */
+  static boolean forResultUninterruptibly(CountDownLatch result, long waitMs) {
+    boolean hasResult = uninterruptibly(result, waitMs);
+    for (int step = 0; step < GRACE_SECONDS && !hasResult; step++) {
+      hasResult = uninterruptibly(result, 1000);
+    }
+    return hasResult;
+  }
+
   /** The engine survives errors, so the likely cause is one that a later attempt may not have. */
   static UnavailableException noResult() {
     return new UnavailableException(

@@ -152,7 +152,8 @@ class FakeLockerTest {
     assertEquals(0, error.getSuppressed().length);
     Held held = locker.lock("a", ZERO);
     locker.lose("a");
-    assertThrows(LockLostException.class, held::close);
+    var loss = assertThrows(LockLostException.class, held::close);
+    assertTrue(loss.getMessage().contains("taken away by force"), loss.getMessage());
   }
 
   @Test

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
@@ -439,6 +440,25 @@ class LockerTest {
       node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
       lock(FOREVER).close(); // Its close follows the renewal on one connection.
       held.check(Duration.ofSeconds(35)); // The reply to the open allows only 31 s.
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 10000, 0", "true, 10000, 0", "false, 15000, 1", "true, 15000, 1"})
+  void grantWithMaxHoldRenewsOnceTheOpenIsQuarterOfItOld(boolean waits, long ageMs, int renewals)
+      throws Exception {
+    node.replies.put("SESSION.OPEN", () -> FakeNode.SESSION.replace("31000", "3601000"));
+    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
+    node.replies.put(waits ? "LOCK.AWAIT" : "LOCK.ACQUIRE", () -> {
+      suspendedMs.addAndGet(ageMs);
+      return FakeNode.map("token", 1, "until_ms", 61_000 + ageMs);
+    });
+    var options =
+        LockOptions.defaults().withTtl(Duration.ofHours(1)).withMaxHold(Duration.ofMinutes(1));
+    try (Held _ = new Locker(engine).lock("a", FOREVER, options)) {
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
+      lock(FOREVER).close(); // Its close follows the renewal on one connection.
+      assertEquals(renewals, node.count("SESSION.RENEW"));
     }
   }
 
