@@ -59,7 +59,12 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private List<Object> expected;
 
   private String waiter = "";
+
+  /** The session has had a place in the queue, which only a further acquire or its close ends. */
+  private boolean hasPlace;
+
   private boolean isWaitOver;
+  private long answerUntil;
   private long token;
   private int restarts;
   private int lateRenewals;
@@ -157,7 +162,19 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   @Override
+  public long openDeadline() {
+    return isWaitOver ? answerUntil : Math.max(waitUntil, clock.now()) + Waits.ANSWER_MS;
+  }
+
+  @Override
+  public void onOpenDropped() {
+    session = null;
+    onDropped();
+  }
+
+  @Override
   public void onOpened() {
+    hasPlace = false;
     change(State.ACQUIRING);
   }
 
@@ -205,6 +222,16 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   @Override
   public Kind kind() {
     return Kind.ACQUIRE;
+  }
+
+  @Override
+  public long deadline() {
+    return hasPlace ? Loop.NEVER : openDeadline();
+  }
+
+  @Override
+  public void onDropped() {
+    fail(() -> unavailable(Engine.OVERLOADED));
   }
 
   @Override
@@ -273,6 +300,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   private void onQueued(String place, boolean hasSubscribed) {
+    hasPlace = true;
     if (isWaitOver) { // The wait has ended while the request was on its way.
       change(State.ACQUIRING);
     } else if (!place.equals(waiter)) {
@@ -333,7 +361,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
       return;
     }
     long now = clock.now();
-    if (session.deadline() - now < claim.leaseMs() / 4) {
+    if (session.safeUntil() - now < claim.leaseMs() / 4) {
       session.renewBy(now);
       return;
     }
@@ -354,12 +382,14 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     if (state == State.CLOSING) {
       finish();
     } else if (isWaitOver) {
-      String problem = engine.problem(pipeline);
+      boolean isOpening = state == State.OPENING && session != null;
+      String problem = engine.problem(pipeline, isOpening ? session : this);
       fail(() -> unavailable(problem));
     } else {
       isWaitOver = true;
       // This time starts when the end of the wait is noticed, so that a paused process still asks.
-      timer.set(clock.now() + Waits.ANSWER_MS);
+      answerUntil = clock.now() + Waits.ANSWER_MS;
+      timer.set(answerUntil);
       if (state == State.WAITING) {
         change(State.ACQUIRING);
       }

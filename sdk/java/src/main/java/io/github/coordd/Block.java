@@ -52,7 +52,7 @@ final class Block implements Call, Session.Owner {
     } else if (session.isLost(now)) {
       throw lossError();
     }
-    long leftMs = session.deadline() - now;
+    long leftMs = session.safeUntil() - now;
     if (leftMs <= marginMs) {
       throw new LockLostException(claim.label() + " is safe for only " + leftMs + " ms more");
     }
@@ -63,7 +63,7 @@ final class Block implements Call, Session.Owner {
     long end = now + timeoutMs;
     // It also wakes at the deadline, so that the loss does not depend on the engine's thread.
     while (!session.isLost(now) && !lostOrReleased.await(
-        Math.min(end, session.deadline()) - now, TimeUnit.MILLISECONDS)) {
+        Math.min(end, session.safeUntil()) - now, TimeUnit.MILLISECONDS)) {
       now = clock.exactNow();
       if (now >= end) {
         return session.isLost(now);

@@ -10,6 +10,9 @@ import java.util.function.Function;
 
 /** The calls and the pipelines of a {@link Locker}. They change only on its thread. */
 final class Engine implements Loop.Owner, Pipeline.Owner {
+  static final String OVERLOADED =
+      "this Locker has too many calls; make fewer calls at once, or give them a longer wait";
+
   /** A node allows 10,000 on a connection, and learns of ended ones a little later. */
   int maxSubscriptions = 8000;
 
@@ -86,8 +89,13 @@ final class Engine implements Loop.Owner, Pipeline.Owner {
     return acquires.getLast();
   }
 
-  /** Says why a request on a pipeline has got no answer. */
-  String problem(Pipeline pipeline) {
+  /** Says why a request on a pipeline has got no answer. It must not have been withdrawn yet. */
+  String problem(Pipeline pipeline, Request request) {
+    long queuedAt = pipeline.queuedAt(request);
+    boolean isHeldBack = request.kind() == Request.Kind.OPEN && holdsOpensBack();
+    if (pipeline.hasWorkedSince(queuedAt) || isHeldBack && renewals.hasWorkedSince(queuedAt)) {
+      return OVERLOADED;
+    }
     String problem = pipeline.problem.isEmpty() ? renewals.problem : pipeline.problem;
     return problem.isEmpty() ? "no node has answered in time" : problem;
   }
@@ -101,6 +109,12 @@ final class Engine implements Loop.Owner, Pipeline.Owner {
   @Override
   public boolean needsRenewals() {
     return callsThatNeedRenewals > 0;
+  }
+
+  /** The Locker takes on no session while it is behind with those that it has. */
+  @Override
+  public boolean holdsOpensBack() {
+    return renewals.queued(Request.Kind.RENEWAL) > Pipeline.MAX_BATCH;
   }
 
   @Override

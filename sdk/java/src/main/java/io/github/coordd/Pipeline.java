@@ -3,16 +3,21 @@ package io.github.coordd;
 import io.github.coordd.Resp.Push;
 import io.github.coordd.Resp.ReplyError;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.SequencedMap;
-import java.util.Set;
 
 /** Sends requests in batches on one link, and repeats them until they are answered. */
 final class Pipeline implements Connector.Client {
   static final int MAX_BATCH = 128;
+
+  /** Dropping more in one turn of the loop could delay the renewals. */
+  private static final int MAX_DROPS = 4096;
+
+  /** In a backlog, a request needs this much time beyond twice its round trips. */
+  private static final long SLACK_MS = 250;
 
   /** After this much silence, a link with subscribers checks its node. */
   private static final long PROBE_MS = 500;
@@ -22,6 +27,8 @@ final class Pipeline implements Connector.Client {
 
   interface Owner {
     boolean needsRenewals();
+
+    boolean holdsOpensBack();
 
     /** Returns how long a link, and with it the thread, outlasts its last use. */
     long idleMs();
@@ -54,12 +61,9 @@ final class Pipeline implements Connector.Client {
   private final Clock clock;
   private final Loop.Timer timer;
   private final SequencedMap<String, Subscriber> subscribers = new LinkedHashMap<>();
-  private final Set<Request> queue = new LinkedHashSet<>();
-
-  /** Opens wait for all other requests, so that a backlog has no sessions that could expire. */
-  private final Set<Request> opens = new LinkedHashSet<>();
-
+  private final Backlog backlog = new Backlog();
   private final Queue<Sent> batch = new ArrayDeque<>();
+  private final long[] batchDurations = new long[3];
 
   /** A reply in the batch after which the node is left. */
   private ReplyError refusal;
@@ -69,6 +73,7 @@ final class Pipeline implements Connector.Client {
   private Runnable cancelAttempt = () -> {};
   private int failures;
   private long sentAt;
+  private long answeredAt;
   private long usedAt;
   private long retryAt;
   private long refusedSince = Loop.NEVER;
@@ -82,12 +87,26 @@ final class Pipeline implements Connector.Client {
   }
 
   void submit(Request request) {
-    (request.kind() == Request.Kind.OPEN ? opens : queue).add(request);
+    backlog.add(request, clock.now());
   }
 
   /** Reports whether the request was queued. One that has been sent still gets its reply. */
   boolean withdraw(Request request) {
-    return queue.remove(request) || opens.remove(request);
+    return backlog.remove(request);
+  }
+
+  int queued(Request.Kind kind) {
+    return backlog.size(kind);
+  }
+
+  /** Returns when a request was queued, or NEVER if it is not queued. */
+  long queuedAt(Request request) {
+    return backlog.queuedAt(request);
+  }
+
+  /** Reports whether the link works, and has had a batch answered after a time. */
+  boolean hasWorkedSince(long time) {
+    return problem.isEmpty() && answeredAt > time;
   }
 
   void subscribe(String subject, Subscriber subscriber) {
@@ -136,7 +155,7 @@ final class Pipeline implements Connector.Client {
 
   @Override
   public boolean isNeeded() {
-    return renews ? owner.needsRenewals() : queue.size() + opens.size() + subscribers.size() > 0;
+    return renews ? owner.needsRenewals() : backlog.size() + subscribers.size() > 0;
   }
 
   @Override
@@ -173,7 +192,10 @@ final class Pipeline implements Connector.Client {
     if (batch.isEmpty() && refusal != null) {
       disconnect(new NodeError(refusal.text()), true);
     } else if (batch.isEmpty()) {
-      usedAt = clock.now();
+      answeredAt = clock.now();
+      usedAt = answeredAt;
+      System.arraycopy(batchDurations, 0, batchDurations, 1, 2);
+      batchDurations[0] = answeredAt - sentAt;
       failures = 0;
       problem = "";
     }
@@ -214,11 +236,19 @@ final class Pipeline implements Connector.Client {
     if (!subscribers.isEmpty() && now >= usedAt + PROBE_MS) {
       submit(subscribers.firstEntry().getValue());
     }
-    fillBatch();
+    if (fillBatch(now)) {
+      timer.set(now); // More may be left to drop, and the dropped calls have sessions to close.
+    } else if (batch.isEmpty()) {
+      idle(now);
+    }
     if (!batch.isEmpty()) {
       sentAt = now;
       link.send(batch.stream().map(Sent::command).toList());
-    } else if (!subscribers.isEmpty()) {
+    }
+  }
+
+  private void idle(long now) {
+    if (!subscribers.isEmpty()) {
       timer.set(usedAt + PROBE_MS);
     } else if (isNeeded()) {
       timer.set(Loop.NEVER);
@@ -230,17 +260,32 @@ final class Pipeline implements Connector.Client {
     }
   }
 
-  private void fillBatch() {
-    for (Set<Request> source : List.of(queue, opens)) {
-      for (var each = source.iterator(); each.hasNext() && batch.size() < MAX_BATCH; ) {
-        Request request = each.next();
-        each.remove();
-        List<Object> command = request.command();
-        if (command != null) {
-          batch.add(new Sent(request, command));
-        }
+  /** Reports whether it has dropped a request. */
+  private boolean fillBatch(long now) {
+    boolean includesOpens = !owner.holdsOpensBack();
+    long roundTripMs = roundTripMs();
+    int drops = 0;
+    for (Request request; batch.size() < MAX_BATCH && drops < MAX_DROPS
+        && (request = backlog.poll(includesOpens)) != null; ) {
+      // Without a backlog, a late request takes no other's place, and may still be lucky.
+      boolean isBacklogged = batch.size() + backlog.size() >= MAX_BATCH;
+      int trips = request.kind().trips;
+      if (isBacklogged && trips > 0
+          && request.deadline() < now + SLACK_MS + 2 * trips * roundTripMs) {
+        drops++;
+        request.onDropped();
+      } else if (request.command() instanceof List<Object> command) {
+        batch.add(new Sent(request, command));
       }
     }
+    return drops > 0;
+  }
+
+  /** Returns the median of the last three batches, so that one slow batch drops nothing. */
+  private long roundTripMs() {
+    long[] sorted = batchDurations.clone();
+    Arrays.sort(sorted);
+    return sorted[1];
   }
 
   private void close(boolean willResubscribe) {

@@ -13,6 +13,7 @@ final class Query implements Call, Request {
   private final List<Object> command;
   private final CountDownLatch ended = new CountDownLatch(1);
   private Loop.Timer timer;
+  private long deadline;
   private Object info;
 
   /** Makes the error, so that it has the caller's stack. */
@@ -62,6 +63,16 @@ final class Query implements Call, Request {
   }
 
   @Override
+  public long deadline() {
+    return deadline;
+  }
+
+  @Override
+  public void onDropped() {
+    fail(() -> unavailable(Engine.OVERLOADED));
+  }
+
+  @Override
   public List<Object> command() {
     return command;
   }
@@ -105,11 +116,12 @@ final class Query implements Call, Request {
 
   private void start() {
     timer = engine.loop.new Timer(() -> {
-      String problem = engine.problem(engine.opens);
+      String problem = engine.problem(engine.opens, this);
       fail(() -> unavailable(problem));
     });
     engine.add(this);
-    timer.set(engine.clock.now() + Waits.ANSWER_MS);
+    deadline = engine.clock.now() + Waits.ANSWER_MS;
+    timer.set(deadline);
     engine.opens.submit(this);
     if (engine.isClosed) {
       fail(LockerClosedException::new);

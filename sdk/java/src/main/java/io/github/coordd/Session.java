@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * The session of one hold: its open, its deadline, its renewals and its close. Any thread may call
- * {@link #deadline}, {@link #isLost} and {@link #loss}.
+ * {@link #safeUntil}, {@link #isLost} and {@link #loss}.
  */
 final class Session implements Call, Request {
   static final String FORCED = "it was taken away by force";
@@ -20,7 +20,15 @@ final class Session implements Call, Request {
   interface Owner {
     Owner NONE = new Owner() {};
 
+    /** Returns the time after which the owner has no use for the session, or NEVER. */
+    default long openDeadline() {
+      return Loop.NEVER;
+    }
+
     default void onOpened() {}
+
+    /** The open could not have met its deadline. The session has ended, and needs no close. */
+    default void onOpenDropped() {}
 
     /** The session has ended, and needs no close. */
     default void onOpenRefused(ReplyError refusal) {}
@@ -95,7 +103,7 @@ final class Session implements Call, Request {
     engine.opens.submit(this);
   }
 
-  long deadline() {
+  long safeUntil() {
     return deadline;
   }
 
@@ -177,6 +185,17 @@ final class Session implements Call, Request {
   @Override
   public Kind kind() {
     return id == null ? Kind.OPEN : isRenewed() ? Kind.RENEWAL : Kind.CLOSE;
+  }
+
+  @Override
+  public long deadline() {
+    return state == State.OPENING ? owner.openDeadline() : deadline;
+  }
+
+  @Override
+  public void onDropped() {
+    end();
+    owner.onOpenDropped();
   }
 
   @Override
@@ -281,10 +300,10 @@ final class Session implements Call, Request {
 
   private void computeDeadline() {
     long leaseMs = Math.min(clusterDeadlineMs, clusterUntilMs) - clusterNowMs;
-    long safeUntil = sentAt + leaseMs * 9 / 11 - MARGIN_MS;
+    long computed = sentAt + leaseMs * 9 / 11 - MARGIN_MS;
     isCapped = clusterUntilMs <= clusterDeadlineMs;
     // A slow renewal must not take back the time that a check has promised to the work.
-    deadline = state == State.WORKING ? Math.max(deadline, safeUntil) : safeUntil;
+    deadline = state == State.WORKING ? Math.max(deadline, computed) : computed;
   }
 
   private void schedule() {
