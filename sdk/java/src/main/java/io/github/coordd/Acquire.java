@@ -36,6 +36,10 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   private final Engine engine;
+
+  /** It is null for a mark, which neither takes a spare session nor leads to one. */
+  private final Spares spares;
+
   private final Claim claim;
   private final Clock clock;
   private final long beganAt;
@@ -54,6 +58,10 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private Loop.Timer retry;
   private Pipeline pipeline;
   private Session session;
+  private boolean hasSpare;
+
+  /** The Locker is busy, so the end of the block will open a spare session. */
+  private boolean leavesSpare;
 
   /** The command whose reply is expected. */
   private List<Object> expected;
@@ -75,8 +83,9 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private Supplier<CoorddException> error;
   private Runnable onResult = () -> {};
 
-  Acquire(Engine engine, Claim claim) {
+  Acquire(Engine engine, Spares spares, Claim claim) {
     this.engine = engine;
+    this.spares = spares;
     this.claim = claim;
     clock = engine.clock;
     beganAt = clock.now();
@@ -131,7 +140,16 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
       return;
     }
     timer.set(waitUntil);
-    open();
+    if (!claim.isMark()) {
+      session = spares.take(claim.options().ttlMs, this);
+      hasSpare = session != null;
+      leavesSpare = hasSpare || spares.followsBlock(claim.options().ttlMs);
+    }
+    if (!hasSpare) {
+      open();
+    } else if (!session.isOpening()) {
+      onOpened();
+    }
   }
 
   @Override
@@ -168,8 +186,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
 
   @Override
   public void onOpenDropped() {
-    session = null;
-    onDropped();
+    onOpenFailed(() -> unavailable(Engine.OVERLOADED));
   }
 
   @Override
@@ -180,8 +197,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
 
   @Override
   public void onOpenRefused(ReplyError refusal) {
-    session = null;
-    fail(() -> refusalError(refusal, "SESSION.OPEN"));
+    onOpenFailed(() -> refusalError(refusal, "SESSION.OPEN"));
   }
 
   @Override
@@ -284,7 +300,17 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   private void open() {
+    hasSpare = false;
     session = new Session(engine, this, claim.options().ttlMs);
+  }
+
+  private void onOpenFailed(Supplier<CoorddException> failure) {
+    session = null;
+    if (hasSpare) { // A quota may have counted the session whose close was sent with the spare.
+      open();
+    } else {
+      fail(failure);
+    }
   }
 
   private List<Object> acquireCommand() {
@@ -366,6 +392,9 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
       return;
     }
     block = new Block(engine, claim, session, token, closed);
+    if (!claim.isMark()) {
+      block.onReleased = () -> spares.onReleased(claim.options().ttlMs, leavesSpare);
+    }
     engine.events.report(Event.Kind.GRANTED, claim, beganAt, null);
     finish();
   }

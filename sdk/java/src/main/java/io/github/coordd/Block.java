@@ -21,6 +21,9 @@ final class Block implements Call, Session.Owner {
   /** The result of the work is durable. */
   volatile boolean isDone;
 
+  /** Runs on the engine's thread at the end of a block that has kept its lock. */
+  Runnable onReleased = () -> {};
+
   private final Engine engine;
   private final Clock clock;
   private final Session session;
@@ -100,10 +103,12 @@ final class Block implements Call, Session.Owner {
     state = State.CLOSING;
     if (session.loss() != null) {
       session.lose(session.loss()); // This reports a loss that only the caller has noticed.
+      session.close();
     } else {
       engine.events.report(Event.Kind.RELEASED, claim, enteredAt, null);
+      session.close();
+      onReleased.run();
     }
-    session.close();
   }
 
   @Override

@@ -1,35 +1,44 @@
 package io.github.coordd;
 
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Delays the exit of the JVM for the closes of sessions that have begun, and for queued events.
+ * Delays the exit of the JVM for the closes of sessions, and for queued events.
  *
- * <p>It never begins a close: the work of a hold may run until the JVM halts, and a close hands the
- * lock on. The hook is registered only while something is pending, because it keeps the class
+ * <p>It never begins the close of a hold: the work may run until the JVM halts, and a close hands
+ * the lock on. The hook is registered only while something is pending, because it keeps the class
  * loader alive.
  */
 final class Exit {
-  private static final Set<CompletableFuture<?>> PENDING = new HashSet<>();
+  private static final Map<CompletableFuture<?>, Runnable> PENDING = new HashMap<>();
   private static final Thread HOOK = new Thread(null, Exit::awaitPending, "coordd-exit", 0, false);
+  private static boolean hasBegun;
 
   private Exit() {}
 
-  static synchronized void delayFor(CompletableFuture<?> close) {
-    PENDING.add(close);
-    if (PENDING.size() == 1) {
-      setHook(true);
-    }
-    close.thenRun(() -> finished(close));
+  static void delayFor(CompletableFuture<?> result) {
+    delayFor(result, () -> {});
   }
 
-  private static synchronized void finished(CompletableFuture<?> close) {
-    PENDING.remove(close);
+  /** An exit first runs {@code hasten}. False means that the exit has already begun. */
+  static synchronized boolean delayFor(CompletableFuture<?> result, Runnable hasten) {
+    if (PENDING.isEmpty()) {
+      setHook(true);
+    }
+    if (!hasBegun) {
+      PENDING.put(result, hasten);
+      result.thenRun(() -> finished(result));
+    }
+    return !hasBegun;
+  }
+
+  private static synchronized void finished(CompletableFuture<?> result) {
+    PENDING.remove(result);
     if (PENDING.isEmpty()) {
       setHook(false);
     }
@@ -43,15 +52,18 @@ final class Exit {
         Runtime.getRuntime().removeShutdownHook(HOOK);
       }
     } catch (IllegalStateException _) {
-      // The exit has begun. A close that another hook makes waits in that hook.
+      hasBegun = true; // A close that another hook makes waits in that hook.
     }
   }
 
   private static void awaitPending() {
-    CompletableFuture<?> all;
+    Map<CompletableFuture<?>, Runnable> pending;
     synchronized (Exit.class) {
-      all = CompletableFuture.allOf(PENDING.toArray(CompletableFuture<?>[]::new));
+      hasBegun = true;
+      pending = Map.copyOf(PENDING);
     }
+    pending.values().forEach(Runnable::run);
+    var all = CompletableFuture.allOf(pending.keySet().toArray(CompletableFuture<?>[]::new));
     try {
       all.get(Waits.RELEASE_MS, TimeUnit.MILLISECONDS);
     } catch (InterruptedException | ExecutionException | TimeoutException _) {

@@ -28,6 +28,7 @@ import java.util.function.Consumer;
  */
 public sealed class Locker implements AutoCloseable permits FakeLocker {
   final Engine engine;
+  private final Spares spares;
 
   /**
    * Uses the variables {@code COORDD_ENDPOINTS}, {@code COORDD_USER}, {@code COORDD_PASSWORD},
@@ -42,6 +43,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
 
   Locker(Engine engine) {
     this.engine = engine;
+    spares = new Spares(engine);
   }
 
   /**
@@ -227,7 +229,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   public <E extends Exception> Outcome once(String name, String tick, Duration wait,
       LockOptions options, Work<E> work) throws E, InterruptedException {
     Objects.requireNonNull(work, "work");
-    return new Once(engine, name, tick, wait, options).<E>run(work::run);
+    return new Once(engine, spares, name, tick, wait, options).<E>run(work::run);
   }
 
   /**
@@ -259,7 +261,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   private Held acquire(Claim claim) throws InterruptedException {
-    return new Held(new Acquire(engine, claim).run());
+    return new Held(new Acquire(engine, spares, claim).run());
   }
 
   /**

@@ -45,7 +45,7 @@ final class Marker implements Call {
   }
 
   private void attempt() {
-    new Acquire(engine, mark).start(this::onGranted, this::onFailed);
+    new Acquire(engine, null, mark).start(this::onGranted, this::onFailed);
   }
 
   private void onGranted(Block block) {

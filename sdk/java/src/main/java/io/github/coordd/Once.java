@@ -14,16 +14,18 @@ final class Once {
   }
 
   private final Engine engine;
+  private final Spares spares;
   private final Claim job;
   private final String markName;
   private final Claim mark;
 
-  Once(Engine engine, String name, String tick, Duration wait, LockOptions options) {
+  Once(Engine engine, Spares spares, String name, String tick, Duration wait, LockOptions options) {
     Arguments.require(!tick.isEmpty() && !tick.contains(SEPARATOR),
         "tick must not be empty or contain " + SEPARATOR);
     Arguments.require(!options.shared && options.atLeastMs == 0,
         "once does not accept the options shared and atLeast");
     this.engine = engine;
+    this.spares = spares;
     job = Claim.lock(List.of(name), wait, options.withoutKeep());
     markName = name + SEPARATOR + tick;
     Arguments.checkName("NAME" + SEPARATOR + "TICK", markName);
@@ -36,7 +38,7 @@ final class Once {
     }
     Block block;
     try {
-      block = new Acquire(engine, job).run();
+      block = new Acquire(engine, spares, job).run();
     } catch (LockBusyException _) {
       return isMarked() ? Outcome.ALREADY_DONE : Outcome.RUNNING_ELSEWHERE;
     }

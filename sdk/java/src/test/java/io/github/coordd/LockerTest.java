@@ -382,7 +382,9 @@ class LockerTest {
       return FakeNode.map("queued", 1, "waiter", places.incrementAndGet() + "-0");
     });
     Claim claim = Claim.lock(List.of("a"), FOREVER, LockOptions.defaults());
-    engine.loop.post(() -> IntStream.range(0, 13).forEach(_ -> new Acquire(engine, claim).start()));
+    var spares = new Spares(engine);
+    engine.loop.post(
+        () -> IntStream.range(0, 13).forEach(_ -> new Acquire(engine, spares, claim).start()));
     while (places.get() < 13) {
       Thread.sleep(10);
     }
@@ -623,11 +625,32 @@ class LockerTest {
   }
 
   @Test
+  void exitClosesTheSpareSession() throws Exception {
+    Process child = new ProcessBuilder(
+        Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-cp",
+        System.getProperty("java.class.path"), Busy.class.getName(), node.address()).start();
+    assertEquals(0, child.waitFor());
+    assertTrue(node.count("SESSION.OPEN") > node.count("LOCK.ACQUIRE"), node.requests.toString());
+    assertEquals(node.count("SESSION.OPEN"), node.count("SESSION.CLOSE"));
+  }
+
+  @Test
   void exitWaitsForTheHook() throws Exception {
     Process child = new ProcessBuilder(
         Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-cp",
         System.getProperty("java.class.path"), Reporting.class.getName()).start();
     assertEquals("GRANTED RELEASED ", new String(child.getInputStream().readAllBytes()));
+  }
+
+  /** Returns from main right after a run of blocks. */
+  static final class Busy {
+    public static void main(String[] arguments) throws Exception {
+      Locker locker = Locker.builder().endpoints(arguments).build();
+      FakeNode.nodes(locker.engine).replyTimeout.observe(8000); // No request is repeated.
+      for (int i = 0; i < 5; i++) {
+        locker.lock("a", FOREVER).close();
+      }
+    }
   }
 
   /** Returns from main while its slow hook has events to report. */

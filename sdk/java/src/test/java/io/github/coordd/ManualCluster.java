@@ -55,11 +55,13 @@ final class ManualCluster implements Connector {
   /** The error with which a command is answered. */
   final Map<String, String> refusals = new HashMap<>();
 
+  private final Spares spares;
   private final AtomicLong now = new AtomicLong(1);
   private final Map<Object, Long> ttls = new HashMap<>();
 
   ManualCluster() {
     engine = new Engine(new Clock(now::get, now::get, false), null, _ -> this);
+    spares = new Spares(engine);
   }
 
   @Override
@@ -98,7 +100,7 @@ final class ManualCluster implements Connector {
     Claim claim = Claim.lock(List.of("a"), Duration.ofMillis(waitMs), options);
     run(() -> {
       for (int i = 0; i < count; i++) {
-        new Acquire(engine, claim).start(blocks::add, errors::add);
+        new Acquire(engine, spares, claim).start(blocks::add, errors::add);
       }
     });
   }
