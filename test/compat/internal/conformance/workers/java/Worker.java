@@ -264,6 +264,9 @@ final class Worker {
     if (command.has("max_hold_ms")) {
       options = options.withMaxHold(command.duration("max_hold_ms"));
     }
+    if (command.has("weight")) {
+      options = options.withWeight((int) command.number("weight"));
+    }
     if (command.has("keep_ms")) {
       options = options.withKeep(command.duration("keep_ms"));
     }

@@ -360,7 +360,8 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     String code = refusal.code();
     boolean isWaiting = state == State.WAITING;
     if (code.equals("HELD")) {
-      fail(() -> Replies.busyError(claim.label(), refusal.text()));
+      boolean isOwn = engine.sessionIds.contains(Replies.holdingSession(refusal));
+      fail(() -> Replies.busyError(claim.label(), refusal, isOwn));
     } else if (RESTART_CODES.contains(code)) {
       // The session may keep a loss, which its next renewal would blame on the next grant.
       session.lose(refusal.text());

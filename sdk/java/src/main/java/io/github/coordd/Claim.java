@@ -22,6 +22,7 @@ record Claim(
   private static final int NAMES_IN_MESSAGE = 3;
 
   static Claim lock(Collection<String> given, Duration wait, LockOptions options) {
+    require(options.weight == 0, "only a permit accepts the option weight");
     var sorted = new TreeMap<byte[], String>(Arrays::compareUnsigned);
     given.forEach(name -> sorted.putIfAbsent(checkName("name", name), name));
     List<String> names = List.copyOf(sorted.values());
@@ -39,6 +40,7 @@ record Claim(
     checkName("name", name);
     require(!options.shared, "a permit cannot be shared");
     require(limit >= 1 && limit <= 65_535, "limit must be from 1 to 65535");
+    require(options.weight <= limit, "weight must be from 1 to the limit");
     return of(List.of(name), List.of("SEMAPHORE.ACQUIRE", name, limit), wait, options);
   }
 
@@ -53,6 +55,7 @@ record Claim(
     require(options.maxHoldMs == 0 || options.atLeastMs <= options.maxHoldMs,
         "atLeast must not be longer than maxHold");
     List<Object> command = new ArrayList<>(words);
+    command.addAll(options.weight > 1 ? List.of("PERMITS", options.weight) : List.of());
     command.addAll(options.shared ? List.of("SHARED") : List.of());
     command.addAll(options.atLeastMs > 0 ? List.of("ATLEAST", options.atLeastMs) : List.of());
     command.addAll(options.maxHoldMs > 0 ? List.of("MAXHOLD", options.maxHoldMs) : List.of());

@@ -31,6 +31,9 @@ final class Engine implements Loop.Owner, Pipeline.Owner {
   /** The first pipeline for acquires, which also carries all opens and reads. */
   final Pipeline opens;
 
+  /** The sessions that have been opened and are not closed yet. */
+  final Set<String> sessionIds = new HashSet<>();
+
   private final List<Pipeline> acquires = new ArrayList<>();
   private final Set<Call> calls = new HashSet<>();
   private int callsThatNeedRenewals;

@@ -31,6 +31,7 @@ final class FakeCluster implements Connector {
     List<String> names = List.of();
     String mode = EXCLUSIVE;
     long limit;
+    int permits = 1;
     long atLeastMs;
     long maxHoldMs;
     String meta = "";
@@ -207,6 +208,7 @@ final class FakeCluster implements Connector {
     entry.names = command.subList(isMulti ? 2 : 1, namesEnd).stream().map(String::valueOf).toList();
     entry.mode = isPermit ? "semaphore" : options.containsKey("SHARED") ? SHARED : EXCLUSIVE;
     entry.limit = isPermit ? (Integer) command.get(2) : 0;
+    entry.permits = (Integer) options.getOrDefault("PERMITS", 1);
     entry.atLeastMs = (Long) options.getOrDefault("ATLEAST", 0L);
     entry.maxHoldMs = (Long) options.getOrDefault("MAXHOLD", 0L);
     entry.meta = options.getOrDefault("META", "").toString();
@@ -234,22 +236,24 @@ final class FakeCluster implements Connector {
     if (waits || isNext(entry)) {
       return null;
     }
-    String client = entry.names.stream().flatMap(name -> holders(name).stream())
-        .map(holder -> holder.client).findFirst().orElse("");
-    return new ReplyError("HELD the lock is taken {\"name\":\"\",\"client\":\""
-        + client.replaceAll("[\"\\\\]", "\\\\$0") + "\"}");
+    String details = entry.names.stream().flatMap(name -> holders(name).stream()).findFirst()
+        .map(holder -> ",\"session\":\"%s\",\"client\":\"%s\""
+            .formatted(holder.id, holder.client.replaceAll("[\"\\\\]", "\\\\$0")))
+        .orElse("");
+    return new ReplyError("HELD the lock is taken {\"name\":\"\"" + details + "}");
   }
 
   /** Reports whether all who came earlier have been granted, and leave room for this entry. */
   private boolean isNext(Entry entry) {
     for (String name : entry.names) {
-      int ahead = 0;
+      int used = entry.permits;
       for (Entry other : queue(name)) {
         if (other == entry) {
           break;
         }
-        boolean fits = entry.mode.equals(SHARED) && other.mode.equals(SHARED)
-            || ++ahead < entry.limit;
+        used += other.permits;
+        boolean fits =
+            entry.mode.equals(SHARED) && other.mode.equals(SHARED) || used <= entry.limit;
         if (other.token == 0 || !fits) {
           return false;
         }

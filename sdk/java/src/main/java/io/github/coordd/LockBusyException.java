@@ -9,8 +9,10 @@ public final class LockBusyException extends CoorddException {
   /** The holder, or null. */
   private final String holder;
 
-  LockBusyException(String label, String holder) {
-    super(label + " is busy" + (holder == null ? "" : "; it is held by " + holder));
+  LockBusyException(String label, String holder, boolean isOwn) {
+    super(label + " is busy" + (isOwn
+        ? "; it is held by another call of this Locker, and locks are not reentrant"
+        : holder == null ? "" : "; it is held by " + holder));
     this.holder = holder;
   }
 

@@ -10,19 +10,21 @@ public final class LockOptions {
   final long atLeastMs;
   final String meta;
 
-  /** These two are 0 unless they are set. */
+  /** These three are 0 unless they are set. */
   final long maxHoldMs;
 
   final long keepMs;
+  final int weight;
 
-  private LockOptions(
-      long ttlMs, boolean shared, long atLeastMs, long maxHoldMs, String meta, long keepMs) {
+  private LockOptions(long ttlMs, boolean shared, long atLeastMs, long maxHoldMs, String meta,
+      long keepMs, int weight) {
     this.ttlMs = ttlMs;
     this.shared = shared;
     this.atLeastMs = atLeastMs;
     this.maxHoldMs = maxHoldMs;
     this.meta = meta;
     this.keepMs = keepMs;
+    this.weight = weight;
   }
 
   /**
@@ -31,7 +33,7 @@ public final class LockOptions {
    * @return the options of an exclusive lock with a TTL of 30 s
    */
   public static LockOptions defaults() {
-    return new LockOptions(30_000, false, 0, 0, "", 0);
+    return new LockOptions(30_000, false, 0, 0, "", 0, 0);
   }
 
   /**
@@ -43,7 +45,8 @@ public final class LockOptions {
    * @throws IllegalArgumentException if the TTL is out of range
    */
   public LockOptions withTtl(Duration ttl) {
-    return new LockOptions(upToOneDay("ttl", ttl, 500), shared, atLeastMs, maxHoldMs, meta, keepMs);
+    long ms = upToOneDay("ttl", ttl, 500);
+    return new LockOptions(ms, shared, atLeastMs, maxHoldMs, meta, keepMs, weight);
   }
 
   /**
@@ -54,7 +57,7 @@ public final class LockOptions {
    * @return the changed options
    */
   public LockOptions withShared(boolean shared) {
-    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs, weight);
   }
 
   /**
@@ -67,7 +70,7 @@ public final class LockOptions {
    */
   public LockOptions withAtLeast(Duration atLeast) {
     long ms = upToOneDay("atLeast", atLeast, 0);
-    return new LockOptions(ttlMs, shared, ms, maxHoldMs, meta, keepMs);
+    return new LockOptions(ttlMs, shared, ms, maxHoldMs, meta, keepMs, weight);
   }
 
   /**
@@ -80,7 +83,7 @@ public final class LockOptions {
    */
   public LockOptions withMaxHold(Duration maxHold) {
     long ms = upToOneDay("maxHold", maxHold, 500);
-    return new LockOptions(ttlMs, shared, atLeastMs, ms, meta, keepMs);
+    return new LockOptions(ttlMs, shared, atLeastMs, ms, meta, keepMs, weight);
   }
 
   /**
@@ -93,7 +96,7 @@ public final class LockOptions {
   public LockOptions withMeta(String meta) {
     Arguments.require(meta.getBytes(StandardCharsets.UTF_8).length <= 1024,
         "meta must have at most 1024 bytes");
-    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs, weight);
   }
 
   /**
@@ -106,11 +109,23 @@ public final class LockOptions {
    */
   public LockOptions withKeep(Duration keep) {
     long ms = upToOneDay("keep", keep, 500);
-    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, ms);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, ms, weight);
+  }
+
+  /**
+   * Takes several permits of a semaphore together. Only a permit accepts this option.
+   *
+   * @param weight from 1, which is the default, to the limit of the semaphore
+   * @return the changed options
+   * @throws IllegalArgumentException if the weight is below 1
+   */
+  public LockOptions withWeight(int weight) {
+    Arguments.require(weight >= 1, "weight must be from 1 to the limit");
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs, weight);
   }
 
   LockOptions withoutKeep() {
-    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, 0);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, 0, weight);
   }
 
   private static long upToOneDay(String what, Duration duration, long minMs) {

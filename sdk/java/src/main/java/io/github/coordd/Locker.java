@@ -131,8 +131,8 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   /**
-   * Acquires one permit of a semaphore. It waits and fails as
-   * {@link #lock(String, Duration, LockOptions)} does.
+   * Acquires one permit of a semaphore, or as many as {@link LockOptions#withWeight} says. It waits
+   * and fails as {@link #lock(String, Duration, LockOptions)} does.
    *
    * @param name the name of the semaphore
    * @param limit the total number of permits, from 1 to 65,535. All callers must give the same.
@@ -140,7 +140,8 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param options the options, which must not be shared
    * @return the hold, which the caller must close
    * @throws InterruptedException if the thread is interrupted
-   * @throws IllegalArgumentException if the limit is out of range or the options are shared
+   * @throws IllegalArgumentException if the limit is out of range, the weight is above it, or the
+   *     options are shared
    */
   public Held permit(String name, int limit, Duration wait, LockOptions options)
       throws InterruptedException {
@@ -217,7 +218,8 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param tick the scheduled time, which all processes must derive alike. It is not empty, and
    *     does not contain {@code #once:}. The mark may have up to 4,096 bytes in UTF-8.
    * @param wait how long to wait for the job's lock
-   * @param options the options, except {@code withShared} and {@code withAtLeast}
+   * @param options the options, except {@code withShared}, {@code withAtLeast} and
+   *     {@code withWeight}
    * @param work the job
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it. The tick is not marked then.

@@ -18,6 +18,8 @@ final class Replies {
 
   static final Set<String> LIMIT_CODES = Set.of("QUOTA", "LIMIT", "OOM");
 
+  private static final Pattern JSON_FIELD =
+      Pattern.compile("[{,]\"(\\w+)\":\"((?:[^\"\\\\]|\\\\.)++)\"");
   private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\u(\\p{XDigit}{4})|\\\\(.)");
 
   private Replies() {}
@@ -78,20 +80,42 @@ final class Replies {
     return Objects.requireNonNullElse(text(reply, field), "");
   }
 
-  static LockBusyException busyError(String label, String reply) {
+  /** Returns the session that a reply HELD names, or null. */
+  static String holdingSession(ReplyError held) {
+    return rawDetail(details(held), "session"); // An ID has no escapes.
+  }
+
+  static LockBusyException busyError(String label, ReplyError held, boolean isOwn) {
+    String details = details(held);
+    String client = detail(details, "client");
+    return new LockBusyException(label, client == null ? detail(details, "holder") : client, isOwn);
+  }
+
+  private static String details(ReplyError error) {
     // The name and the owner come before the details, and may look like their start. In JSON, a
     // quote inside a string is escaped, so the last match is the right one.
-    int start = reply.lastIndexOf(" {\"name\":");
-    String details = start < 0 ? "" : reply.substring(start);
-    String client = detail(details, "client");
-    return new LockBusyException(label, client == null ? detail(details, "holder") : client);
+    int start = error.text().lastIndexOf(" {\"name\":");
+    return start < 0 ? "" : error.text().substring(start);
   }
 
   /** Returns a string of a flat JSON object, or null if it is missing or empty. */
   private static String detail(String json, String name) {
-    Matcher field = Pattern.compile("[{,]\"" + name + "\":\"((?:[^\"\\\\]|\\\\.)++)\"")
-        .matcher(json);
-    return !field.find() ? null : JSON_ESCAPE.matcher(field.group(1)).replaceAll(escape ->
+    String raw = rawDetail(json, name);
+    return raw == null ? null : unescape(raw);
+  }
+
+  private static String rawDetail(String json, String name) {
+    Matcher field = JSON_FIELD.matcher(json);
+    while (field.find()) {
+      if (field.group(1).equals(name)) {
+        return field.group(2);
+      }
+    }
+    return null;
+  }
+
+  private static String unescape(String json) {
+    return JSON_ESCAPE.matcher(json).replaceAll(escape ->
         Matcher.quoteReplacement(escape.group(1) != null
             ? Character.toString(Integer.parseInt(escape.group(1), 16))
             : escape.group().replace("\\/", "/").translateEscapes()));

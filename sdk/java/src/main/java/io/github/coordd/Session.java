@@ -241,6 +241,7 @@ final class Session implements Call, Request {
     if (Replies.isSession(reply)) {
       id = Replies.text(reply, "session");
       secret = Replies.text(reply, "secret");
+      engine.sessionIds.add(id);
     }
     if (state == State.OPENING && id != null) {
       state = State.OPEN;
@@ -342,6 +343,7 @@ final class Session implements Call, Request {
     state = State.CLOSED;
     timer.set(Loop.NEVER);
     engine.renewals.withdraw(this);
+    engine.sessionIds.remove(id);
     engine.remove(this);
     closed.complete(null);
   }

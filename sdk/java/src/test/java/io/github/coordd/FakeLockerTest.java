@@ -120,6 +120,31 @@ class FakeLockerTest {
   }
 
   @Test
+  void heavyPermitWaitsForRoomAndIsNotOvertaken() throws Exception {
+    Held three = locker.permit("a", 5, ZERO, PLAIN.withWeight(3));
+    locker.permit("a", 5, ZERO, PLAIN.withWeight(2)).close();
+    var all = queue(locker, () -> locker.permit("a", 5, FOREVER, PLAIN.withWeight(5)));
+    assertThrows(LockBusyException.class, () -> locker.permit("a", 5, ZERO));
+    three.close();
+    try (Held _ = all.get()) {
+      assertThrows(LockBusyException.class, () -> locker.permit("a", 5, ZERO));
+    }
+  }
+
+  @Test
+  void busyErrorSaysWhetherThisLockerHasTheLock() throws Exception {
+    locker.take("b");
+    try (Held _ = locker.lock("a", ZERO)) {
+      for (String name : List.of("a", "b")) {
+        var busy = assertThrows(LockBusyException.class, () -> locker.lock(name, ZERO));
+        assertEquals(name.equals("a"), busy.getMessage().contains("another call of this Locker"));
+        assertEquals(Optional.of(name.equals("a") ? Program.NAME : "other"), busy.holder());
+      }
+      assertEquals(Outcome.RUNNING_ELSEWHERE, locker.once("a", 1, _ -> {}));
+    }
+  }
+
+  @Test
   void atLeastReservesTheNameWithoutHolder() throws Exception {
     final long began = System.nanoTime();
     locker.lock("a", ZERO, PLAIN.withAtLeast(SECOND)).close();

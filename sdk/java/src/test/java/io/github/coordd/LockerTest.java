@@ -96,6 +96,9 @@ class LockerTest {
         () -> locker.lock("a", FOREVER, atLeast.withMaxHold(Duration.ofMillis(500))),
         () -> plain.withMaxHold(Duration.ofMillis(499)), () -> plain.withKeep(Duration.ofDays(2)),
         () -> plain.withMeta("é".repeat(512) + "x"), () -> locker.once("", 1, held -> {}),
+        () -> plain.withWeight(0), () -> locker.permit("a", 2, FOREVER, plain.withWeight(3)),
+        () -> locker.lock("a", FOREVER, plain.withWeight(1)),
+        () -> locker.once("a", 1, FOREVER, plain.withWeight(1), held -> {}),
         () -> locker.once("a", "", held -> {}), () -> locker.once("a", "1#once:2", held -> {}),
         () -> locker.once("a".repeat(4090), 1, held -> {}),
         () -> locker.once("a", 1, FOREVER, shared, held -> {}),
@@ -494,6 +497,16 @@ class LockerTest {
     assertEquals(Optional.empty(), locker.holder("a"));
     assertThrows(UnavailableException.class, () -> locker.holder("a"));
     assertEquals(0, node.count("SESSION"));
+  }
+
+  @Test
+  void weightIsSentOnlyAboveOne() throws Exception {
+    node.replies.put("SEMAPHORE.ACQUIRE", () -> FakeNode.GRANT);
+    for (int weight : List.of(1, 3)) {
+      new Locker(engine).permit("a", 3, FOREVER, LockOptions.defaults().withWeight(weight)).close();
+    }
+    assertEquals(1, node.count("SEMAPHORE.ACQUIRE a 3 SESSION"));
+    assertEquals(1, node.count("SEMAPHORE.ACQUIRE a 3 PERMITS 3 SESSION"));
   }
 
   @Test
