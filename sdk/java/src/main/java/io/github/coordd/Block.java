@@ -1,12 +1,13 @@
 package io.github.coordd;
 
+import java.lang.ref.WeakReference;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * A granted lock while its work runs. Callers use the methods from {@link #check} to
- * {@link #release}. The other methods run on the engine's thread.
+ * A granted lock while its work runs. Callers use the methods from {@link #warnIfCollected}
+ * to {@link #release}. The other methods run on the engine's thread.
  */
 final class Block implements Call, Session.Owner {
   private enum State {
@@ -34,6 +35,9 @@ final class Block implements Call, Session.Owner {
   private volatile boolean wasLostAtRelease;
   private State state = State.RUNNING;
 
+  /** The object that the caller has to close. It is null once its collection has been logged. */
+  private volatile WeakReference<Object> handle;
+
   /** Takes over the session of an acquire. It counts {@code ended} down once that is closed. */
   Block(Engine engine, Claim claim, Session session, long token, CountDownLatch ended) {
     this.engine = engine;
@@ -46,6 +50,10 @@ final class Block implements Call, Session.Owner {
     engine.add(this);
     session.owner = this;
     session.beginWork();
+  }
+
+  void warnIfCollected(Object held) {
+    handle = new WeakReference<>(held);
   }
 
   void check(long marginMs) {
@@ -108,6 +116,16 @@ final class Block implements Call, Session.Owner {
       engine.events.report(Event.Kind.RELEASED, claim, enteredAt, null);
       session.close();
       onReleased.run();
+    }
+  }
+
+  /** Checking here needs no thread, as a Cleaner would, and costs a short block nothing. */
+  @Override
+  public void onRenewed() {
+    if (handle != null && handle.refersTo(null) && !isReleased.get()) {
+      handle = null;
+      engine.log.warn("the Held of " + claim.label() + " was dropped without a close, and is "
+          + "still renewed; close it, or use withLock in futures and coroutines");
     }
   }
 

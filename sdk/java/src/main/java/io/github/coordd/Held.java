@@ -1,5 +1,6 @@
 package io.github.coordd;
 
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
 
@@ -8,12 +9,16 @@ import java.util.List;
  *
  * <p>A loss does not stop or interrupt the work. Call {@link #check} between its steps, and protect
  * writes with the {@link #token}.
+ *
+ * <p>A {@code Held} that is garbage collected without a close is logged at its next renewal. It
+ * keeps its lock, because its work may still run.
  */
 public final class Held implements AutoCloseable {
   private final Block block;
 
   Held(Block block) {
     this.block = block;
+    block.warnIfCollected(this);
   }
 
   /**
@@ -91,6 +96,10 @@ public final class Held implements AutoCloseable {
    */
   @Override
   public void close() {
-    block.release();
+    try {
+      block.release();
+    } finally {
+      Reference.reachabilityFence(this); // It must not count as dropped while it is being closed.
+    }
   }
 }

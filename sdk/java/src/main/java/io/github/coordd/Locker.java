@@ -149,6 +149,123 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   /**
+   * Calls {@link #withLock(String, Duration, LockOptions, Task)}
+   * with the default options.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param name the name of the lock
+   * @param wait how long to wait in the queue
+   * @param work what to do under the lock
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   */
+  public <T, E extends Exception> T withLock(
+      String name, Duration wait, Task<T, E> work) throws E, InterruptedException {
+    return withLock(name, wait, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Acquires a lock as {@link #lock(String, Duration, LockOptions)} does, runs the work on this
+   * thread, and releases the lock when the work returns or throws. Use it in a future or a
+   * coroutine, whose timeout would drop a returned {@link Held} without closing it.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param name the name of the lock
+   * @param wait how long to wait in the queue
+   * @param options the options
+   * @param work what to do under the lock
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   * @throws LockLostException as in {@link Held#close}
+   */
+  public <T, E extends Exception> T withLock(String name, Duration wait,
+      LockOptions options, Task<T, E> work) throws E, InterruptedException {
+    return run(Claim.lock(List.of(name), wait, options), work);
+  }
+
+  /**
+   * Calls {@link #withLockAll(Collection, Duration, LockOptions, Task)}
+   * with the default options.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param names the names of the locks
+   * @param wait how long to wait in the queue
+   * @param work what to do under the locks
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   */
+  public <T, E extends Exception> T withLockAll(
+      Collection<String> names, Duration wait, Task<T, E> work) throws E, InterruptedException {
+    return withLockAll(names, wait, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Is like {@link #withLock(String, Duration, LockOptions, Task)}, with the locks of
+   * {@link #lockAll(Collection, Duration, LockOptions)}.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param names the names of the locks
+   * @param wait how long to wait in the queue
+   * @param options the options
+   * @param work what to do under the locks
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   * @throws LockLostException as in {@link Held#close}
+   */
+  public <T, E extends Exception> T withLockAll(Collection<String> names, Duration wait,
+      LockOptions options, Task<T, E> work) throws E, InterruptedException {
+    return run(Claim.lock(names, wait, options), work);
+  }
+
+  /**
+   * Calls {@link #withPermit(String, int, Duration, LockOptions, Task)}
+   * with the default options.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param name the name of the semaphore
+   * @param limit the total number of permits
+   * @param wait how long to wait in the queue
+   * @param work what to do under the permit
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   */
+  public <T, E extends Exception> T withPermit(
+      String name, int limit, Duration wait, Task<T, E> work) throws E, InterruptedException {
+    return withPermit(name, limit, wait, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Is like {@link #withLock(String, Duration, LockOptions, Task)}, with the permit of
+   * {@link #permit(String, int, Duration, LockOptions)}.
+   *
+   * @param <T> the result of the work
+   * @param <E> the checked exception of the work
+   * @param name the name of the semaphore
+   * @param limit the total number of permits
+   * @param wait how long to wait in the queue
+   * @param options the options
+   * @param work what to do under the permit
+   * @return the result of the work
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted
+   * @throws LockLostException as in {@link Held#close}
+   */
+  public <T, E extends Exception> T withPermit(String name, int limit, Duration wait,
+      LockOptions options, Task<T, E> work) throws E, InterruptedException {
+    return run(Claim.permit(name, limit, wait, options), work);
+  }
+
+  /**
    * Runs a job once for a tick, without a wait, as
    * {@link #once(String, String, Duration, LockOptions, Work)} does.
    *
@@ -264,6 +381,34 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
 
   private Held acquire(Claim claim) throws InterruptedException {
     return new Held(new Acquire(engine, spares, claim).run());
+  }
+
+  private <T, E extends Exception> T run(Claim claim, Task<T, E> work)
+      throws E, InterruptedException {
+    Objects.requireNonNull(work, "work");
+    try (Held held = acquire(claim)) {
+      return work.call(held);
+    }
+  }
+
+  /**
+   * The work of {@link Locker#withLock(String, Duration, Task)}.
+   *
+   * @param <T> its result
+   * @param <E> the checked exception that it may throw
+   */
+  @FunctionalInterface
+  public interface Task<T, E extends Exception> {
+    /**
+     * Does the work. The lock is released when this returns, so it must not return work that is
+     * still running, such as a future.
+     *
+     * @param held the lock, which the {@code Locker} closes
+     * @return the result, which may be null
+     * @throws E if the work fails
+     * @throws InterruptedException if the thread is interrupted
+     */
+    T call(Held held) throws E, InterruptedException;
   }
 
   /**

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -66,6 +67,47 @@ class FakeLockerTest {
   void lockAcceptsTheResultOfGenericMethods() throws Exception {
     try (Held held = locker.lock(anything("a"), ZERO)) { // Mockito's any() has such a type.
       assertEquals(List.of("a"), held.names());
+    }
+  }
+
+  @Test
+  void callsWithWorkReturnItsResultAndAlwaysRelease() throws Exception {
+    assertEquals(List.of("a"), locker.withLock(anything("a"), ZERO, Held::names));
+    assertEquals(List.of("a", "b"), locker.withLockAll(List.of("b", "a"), ZERO, Held::names));
+    assertEquals("m", locker.withPermit("a", 2, ZERO, PLAIN.withMeta("m"),
+        _ -> locker.withPermit("a", 2, ZERO, _ -> locker.holder("a").orElseThrow().meta())));
+    assertThrows(IOException.class, () -> locker.withLock("a", ZERO, _ -> {
+      throw new IOException();
+    }));
+    assertThrows(LockLostException.class, () -> locker.withLock("a", ZERO, _ -> {
+      locker.lose("a");
+      return null;
+    }));
+    assertThrows(NullPointerException.class, () -> locker.withLock("a", ZERO, null));
+    locker.take("a");
+    locker.take("b");
+  }
+
+  @Test
+  void collectedHeldIsLoggedOnceAndKeepsItsLock() throws Exception {
+    BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
+    Logger logger = Logger.getLogger("coordd");
+    logger.setFilter(entry -> !entry.getMessage().contains("'gc:")
+        || !warnings.add(entry.getMessage()));
+    LockOptions brief = PLAIN.withTtl(Duration.ofSeconds(6));
+    try (Held kept = locker.lock("gc:kept", ZERO, brief)) {
+      locker.lock("gc:closed", ZERO, brief).close();
+      locker.lock("gc:dropped", ZERO, brief);
+      while (warnings.isEmpty()) {
+        System.gc();
+        Thread.sleep(500);
+      }
+      assertFalse(kept.waitLost(Duration.ofMillis(6500)));
+      assertTrue(warnings.remove().contains("'gc:dropped' was dropped"));
+      assertEquals(List.of(), List.copyOf(warnings));
+      assertTrue(locker.holder("gc:dropped").isPresent());
+    } finally {
+      logger.setFilter(null);
     }
   }
 
