@@ -11,11 +11,6 @@ final class Endpoint {
   /** A node can get another address while the client uses the other nodes. */
   private static final long FRESH_MS = 10_000;
 
-  /** Looks a host up. It may block. */
-  interface Resolver {
-    InetAddress[] lookUp(String host) throws UnknownHostException;
-  }
-
   final String host;
   final int port;
 
@@ -23,12 +18,14 @@ final class Endpoint {
   final List<InetAddress> addresses = new ArrayList<>();
 
   String lookupError = "";
+  private final Lookup lookup;
   private long freshUntil = Long.MIN_VALUE;
   private boolean isResolving;
 
   Endpoint(String host, int port) {
     this.host = host;
     this.port = port;
+    lookup = new Lookup(host);
   }
 
   void recordFailure(InetAddress address) {
@@ -42,19 +39,19 @@ final class Endpoint {
    * Looks the host up in the background, unless its addresses are fresh. {@code then} learns
    * whether an address is new. The addresses outlast a lookup that fails.
    */
-  void resolve(Loop loop, Resolver resolver, Consumer<Boolean> then) {
+  void resolve(Loop loop, Lookup.Resolver resolver, Consumer<Boolean> then) {
     if (isResolving || loop.clock.now() < freshUntil) {
       return;
     }
     Runnable lookUp = () -> {
       try {
-        List<InetAddress> found = List.of(resolver.lookUp(host));
+        List<InetAddress> found = lookup.run(resolver);
         loop.post(() -> then.accept(finish(loop, found, "")));
       } catch (UnknownHostException | RuntimeException e) {
         loop.post(() -> then.accept(finish(loop, List.copyOf(addresses), e.toString())));
       }
     };
-    if (host.matches("(\\d{1,3}\\.){3}\\d{1,3}|.*:.*")) { // An address needs no name server.
+    if (lookup.isAddress()) {
       lookUp.run();
     } else {
       try {
