@@ -87,7 +87,8 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 	replace := set.Bool("replace", false, "replace the installed procedure in MySQL, which "+
 		"interrupts calls and can drop grants on it")
 	asJSON := set.Bool("json", false, "print the statements as a JSON array")
-	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout", "replace", "json")
+	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout",
+		"replace", "json")
 	set.WithoutVariables("table", "require-mark", "idle-timeout", "replace")
 	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
