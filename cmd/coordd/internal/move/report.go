@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/redisacl"
 )
 
 // DefaultWindow is how far back the reports of proxies count, unless an operator chooses otherwise.
@@ -25,8 +26,6 @@ type Report struct {
 	Revision int64 `json:"revision,string,omitempty"`
 	// Revised is when they began to use it.
 	Revised time.Time `json:"revised,omitzero"`
-	// ChecksGlobals is always set, because the command of release 0.13 warns of a report without it.
-	ChecksGlobals bool `json:"checks_globals,omitempty"`
 	// Commands counts requests by command, and Scripts by script hash.
 	Commands map[string]int64 `json:"commands"`
 	Scripts  map[string]int64 `json:"scripts"`
@@ -45,9 +44,6 @@ const (
 	UnknownScript FindingKind = "unknown_script"
 	// UnreadScript is the same for a script that declares no moved name. It prevents no switch.
 	UnreadScript FindingKind = "unread_script"
-	// ServerGlobal is a script that uses Valkey's global server. Proxies of release 0.13 report it,
-	// and it prevents nothing.
-	ServerGlobal FindingKind = "server_global"
 	// Warning is a use that may change at a switch, but need not concern moved names.
 	Warning FindingKind = "warning"
 	// Refusal is a request that the proxy or coordd has refused. It prevents no switch.
@@ -67,6 +63,16 @@ type Finding struct {
 	Count   int64       `json:"count,omitempty"`
 	// Missing is a prefix whose addition to the move resolves the finding.
 	Missing string `json:"missing,omitempty"`
+}
+
+// Key identifies the finding in a report.
+func (f Finding) Key() string { return string(f.Kind) + " " + f.Subject }
+
+// UnknownRuleFinding describes an ACL rule that coordd cannot apply to the moved names.
+func UnknownRuleFinding(rule redisacl.UnknownRule) Finding {
+	return Finding{Kind: Unsupported, Subject: "unknown rule " + rule.Name, Text: fmt.Sprintf(
+		"coordd does not know the rule %q in ACL LIST (%.45s), so it cannot tell which users may "+
+			"use moved names", rule.Name, rule.Owner)}
 }
 
 // ReadReports returns the reports of running and recently stopped proxies, by proxy.

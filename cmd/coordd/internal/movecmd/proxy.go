@@ -362,9 +362,10 @@ func defaultUserOnlyMonitors(ctx context.Context, redis move.Server) bool {
 	if err != nil {
 		return false
 	}
-	users, err := redisacl.Parse(move.Texts(list), func(name string) ([]string, error) {
+	category := func(name string) ([]string, error) {
 		reply, err := conn.Do(ctx, "ACL", "CAT", name)
 		return move.Texts(reply), err
-	})
+	}
+	users, err := redisacl.Parse(move.Texts(list), redis.Database, category)
 	return err == nil && users["default"].OnlyMonitors()
 }

@@ -104,7 +104,8 @@ func (m *Mover) namedUsers(ctx context.Context, given []string) ([]string, error
 	if forbidden(err) {
 		m.printf("warn  Redis refuses ACL CAT, so the users that can write are found by their " +
 			"key patterns alone")
-		writers, err = redisacl.PossibleWriters(move.Texts(list), m.Record.AllPrefixes())
+		lines := move.Texts(list)
+		writers, err = redisacl.PossibleWriters(lines, m.Record.Database, m.Record.AllPrefixes())
 	}
 	return append(named, m.withoutAllowed(writers, named)...), err
 }
@@ -157,7 +158,7 @@ func (m *Mover) findWriters(
 	}
 	writes, err := category("write")
 	if err == nil {
-		users, err = redisacl.Parse(move.Texts(list), category)
+		users, err = redisacl.Parse(move.Texts(list), m.Record.Database, category)
 	}
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		if users[name].MayWrite(writes, m.Record.AllPrefixes()) {

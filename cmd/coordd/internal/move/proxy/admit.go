@@ -29,7 +29,8 @@ func (c *connection) classify(argv [][]byte) (r request, err error) {
 	}
 	if c.table.NeedsKeys(input) {
 		// The connection is shared, so the end of this client must not interrupt the question.
-		if input.Keys, err = c.proxy.control.keysOf(c.lasting, argv); err != nil {
+		input.Keys, input.Invalid, err = c.proxy.control.keysOf(c.lasting, argv)
+		if err != nil {
 			return r, c.unavailable("Redis does not name the keys of the command: " + err.Error())
 		}
 	}

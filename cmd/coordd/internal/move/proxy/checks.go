@@ -76,7 +76,8 @@ func (c *connection) check(r *request) *routing.Problem {
 // findings, and the command may not come again before the switch.
 func (c *connection) checkAsMoved(argv [][]byte, missing []*routing.Problem) *routing.Problem {
 	r := request{argv: argv, script: c.scriptOf(argv), table: c.table.With(missing)}
-	input := routing.Request{Argv: argv, Script: r.script.analysis}
+	// Invalid skips a command that coordd lacks, whose transaction has a finding already.
+	input := routing.Request{Argv: argv, Script: r.script.analysis, Invalid: true}
 	if r.Route = r.table.Route(input); r.Route == nil {
 		return nil
 	}
@@ -100,6 +101,11 @@ func (c *connection) observeTransaction(tx *transaction) {
 	if tx.copies.full() || tx.others.full() || c.watch.others.full() {
 		whole.Unsupported = &routing.Problem{Subject: "multi", Text: fmt.Sprintf(
 			"a transaction on %.60q is larger than coordd allows", use.Names[0])}
+	}
+	if tx.withOptions != "" {
+		whole.Unsupported = &routing.Problem{Subject: tx.withOptions + " options", Text: fmt.Sprintf(
+			"coordd does not support conditions or other options of %s, used in a transaction on %s",
+			tx.withOptions, c.table.Quote(use.Names[0]))}
 	}
 	p.reportRoute(whole)
 	use.Unsupported = cmp.Or(whole.Unsupported, use.Unsupported)

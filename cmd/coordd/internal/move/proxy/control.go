@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -100,9 +101,11 @@ func (c *control) close() {
 	}
 }
 
-// keysOf asks Redis for the keys of a command that coordd does not know. Long keys are cut off
-// after the longest possible prefix.
-func (c *control) keysOf(ctx context.Context, argv [][]byte) (keys [][]byte, err error) {
+// keysOf asks Redis for the keys of a request that coordd cannot parse. Long keys are cut off after
+// the longest possible prefix. invalid means that Redis lacks the command or refuses its length.
+func (c *control) keysOf(
+	ctx context.Context, argv [][]byte,
+) (keys [][]byte, invalid bool, err error) {
 	question := []string{"COMMAND", "GETKEYS"}
 	for _, argument := range argv {
 		question = append(question, string(argument[:min(len(argument), command.MaxMovePrefixSize)]))
@@ -110,14 +113,17 @@ func (c *control) keysOf(ctx context.Context, argv [][]byte) (keys [][]byte, err
 	err = c.use(ctx, func(ctx context.Context, conn *move.Conn) error {
 		reply, err := conn.Do(ctx, question...)
 		if refusal, _ := errors.AsType[wire.ReplyError](err); refusal.Code() == "ERR" {
-			return nil // the command has no keys, or Redis will refuse it too
+			// Redis has no codes for these. After any other text, the keys are unknown.
+			invalid = strings.HasPrefix(string(refusal), "ERR Invalid command") ||
+				strings.HasPrefix(string(refusal), "ERR Invalid number of arguments")
+			return nil
 		}
 		for _, key := range reply.Elements {
 			keys = append(keys, key.Text)
 		}
 		return err
 	})
-	return keys, err
+	return keys, invalid, err
 }
 
 // watchPrimary follows outages and failovers of Redis.

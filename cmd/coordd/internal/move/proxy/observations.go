@@ -40,7 +40,7 @@ func newObservations() *observations {
 	return &observations{
 		report: move.Report{
 			Started: time.Now(), Commands: map[string]int64{}, Scripts: map[string]int64{},
-			Findings: map[string]move.Finding{}, ChecksGlobals: true,
+			Findings: map[string]move.Finding{},
 		},
 		logged: map[string]time.Time{}, urgent: make(chan struct{}, 1),
 	}
@@ -96,7 +96,7 @@ func (p *Proxy) record(f move.Finding) {
 	o := p.observed
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key := string(f.Kind) + " " + f.Subject
+	key := f.Key()
 	switch _, known := o.report.Findings[key]; {
 	case known:
 	case f.Kind == move.UnreadScript && len(o.report.Findings) >= maxUnread:
@@ -177,6 +177,7 @@ func (p *Proxy) writeReport(ctx context.Context, cluster *client.Client) error {
 func (p *Proxy) renewFindings(ctx context.Context) {
 	for ; ctx.Err() == nil; syncutil.Sleep(ctx, reportInterval) {
 		p.checkOwnUser()
+		p.reportUnknownRules()
 		p.eachConnection(func(c *connection) {
 			for _, channels := range c.subscriptions.list() {
 				c.checkEvents(channels)

@@ -41,8 +41,10 @@ type redisUsers struct {
 	byName atomic.Pointer[map[string]*redisacl.User]
 	lines  []string // from which byName was parsed; guarded by the control connection
 
-	mu     sync.Mutex
-	logins map[credentials]bool // that Redis has accepted
+	mu           sync.Mutex
+	logins       map[credentials]bool // that Redis has accepted
+	unknownRules []redisacl.UnknownRule
+	grants       map[string]bool // see redisGrants
 }
 
 // lookup returns a user, or nil if Redis has none of that name. known is false without a copy.
@@ -96,15 +98,17 @@ func (p *Proxy) readUsers(ctx context.Context, conn *move.Conn) error {
 	if err == nil && !slices.Equal(lines, p.users.lines) {
 		var users map[string]*redisacl.User
 		categories := map[string][]string{}
-		users, err = redisacl.Parse(lines, func(name string) (_ []string, err error) {
+		category := func(name string) (_ []string, err error) {
 			if categories[name] == nil {
 				categories[name], err = list("ACL", "CAT", name)
 			}
 			return categories[name], err
-		})
-		if err == nil {
+		}
+		if users, err = redisacl.Parse(lines, p.Record.Database, category); err == nil {
 			p.users.lines = lines
 			p.users.byName.Store(&users)
+			p.setUnknownRules(redisacl.UnknownRules(lines))
+			p.reportUnknownRules()
 		}
 	}
 	if _, refused := errors.AsType[wire.ReplyError](err); refused && !busy(err) {
@@ -127,14 +131,19 @@ func (c *connection) denied(r *request) (name string) {
 	if name == "object" || name == "memory" {
 		name += "|" + strings.ToLower(string(r.argv[1]))
 	}
-	if !allows(user, name, r.Names...) {
+	asked := r.argv
+	if name == "fence" { // Redis does not know it
+		asked = exampleOf("get", r.Names[0], 2)
+	}
+	if !allows(user, name, r.Names...) &&
+		!c.redisGrants(user, asked, append([]string{name}, r.Names...)...) {
 		return name
 	}
 	if !move.IsScript(name) {
 		return ""
 	}
 	if r.script.analysis == nil {
-		if !allows(user, "", r.table.Record.AllPrefixes()...) {
+		if !c.scriptMayCall(user, routing.Access{}, r.table.Record.AllPrefixes()) {
 			return name
 		}
 		return ""
@@ -153,17 +162,27 @@ func (c *connection) denied(r *request) (name string) {
 		for i := 0; i < len(names) && !a.Complete; i++ {
 			names[i] += "\xff" // only a pattern with a wildcard covers the unknown rest
 		}
-		if !allows(user, a.Command, names...) {
+		if !c.scriptMayCall(user, a, names) {
 			name = cmp.Or(a.Command, r.Command)
 		}
 	})
 	return name
 }
 
+// scriptMayCall checks one command of a script on the names that it may use.
+func (c *connection) scriptMayCall(user *redisacl.User, a routing.Access, names []string) bool {
+	if allows(user, a.Command, names...) {
+		return true
+	}
+	return user.HasUnknownRule() && !slices.ContainsFunc(names, func(name string) bool {
+		return !c.redisGrants(user, exampleOf(a.Command, name, a.Length), a.Command, name)
+	})
+}
+
 // mayRun reports whether the client's Redis user may run a command without names, as far as known.
 func (c *connection) mayRun(name string) bool {
 	user, _ := c.proxy.users.lookup(c.userName())
-	return user == nil || user.Allows(name, redisacl.Read)
+	return user == nil || user.Allows(name, redisacl.Read) || c.redisGrants(user, words(name), name)
 }
 
 // checkOwnUser reports the permissions in Redis that the proxy needs only later: after a switch, or
@@ -171,7 +190,7 @@ func (c *connection) mayRun(name string) bool {
 func (p *Proxy) checkOwnUser() {
 	name := cmp.Or(p.Redis.User, "default")
 	user, _ := p.users.lookup(name)
-	if user == nil {
+	if user == nil || user.HasUnknownRule() {
 		return
 	}
 	keys := []string{p.Record.GuardKey()}

@@ -32,7 +32,7 @@ var handlers = map[string]func(*connection, [][]byte) error{
 var mayBlock = map[string]bool{
 	"blpop": true, "brpop": true, "brpoplpush": true, "blmove": true, "blmpop": true,
 	"bzpopmin": true, "bzpopmax": true, "bzmpop": true, "xread": true, "xreadgroup": true,
-	"wait": true, "waitaof": true,
+	"blmovem": true, "bzmove": true, "wait": true, "waitaof": true,
 }
 
 func (c *connection) handle(argv [][]byte) error {

@@ -26,6 +26,8 @@ type transaction struct {
 	others  commandLog // of those that only Redis can run
 	queued  int        // commands that Redis has been sent
 	aborted bool       // the proxy has refused a command
+	// withOptions is "MULTI" or "EXEC" if that has arguments, such as Valkey's conditions.
+	withOptions string
 
 	// changes record the effects of commands on the connection, by position in the reply to EXEC.
 	changes map[int]func()
@@ -80,6 +82,10 @@ var neutral = map[string]bool{
 
 func (c *connection) multi(argv [][]byte) error {
 	tx := new(transaction)
+	if len(argv) > 1 {
+		r, err := c.classify(argv)
+		tx.noteOptions(&r, err)
+	}
 	c.tx = tx
 	c.proxy.metrics.other.Inc()
 	note := func(reply []byte) []byte {
@@ -117,7 +123,7 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 	r, unclassified := c.classify(argv)
 	// If Redis has refused MULTI, it runs commands at once, and these would have no permit.
 	special := r.Route != nil || unclassified != nil || handlers[name] != nil || name == "discard" ||
-		name == "exec" && c.watch.moved != nil
+		name == "exec" && (c.watch.moved != nil || tx.moved != nil || tx.aborted)
 	if special && !tx.opened.Load() {
 		if err := c.drain(); err != nil {
 			return err
@@ -131,11 +137,14 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 		return err
 	}
 	switch {
+	case name == "exec":
+		if len(argv) > 1 {
+			tx.noteOptions(&r, unclassified)
+		}
+		return c.exec(argv)
 	case unclassified != nil:
 		tx.aborted = true
 		return c.finish(unclassified)
-	case name == "exec":
-		return c.exec(argv)
 	case name == "discard" && len(argv) == 1:
 		tx.failed.Store(true) // as in Redis, if it refuses
 		return c.change(argv, c.endTransaction)
@@ -219,6 +228,16 @@ func (tx *transaction) join(r *request) {
 	tx.moved.denied = cmp.Or(tx.moved.denied, r.denied)
 }
 
+// noteOptions records a MULTI or EXEC with arguments, which may name keys. unclassified is the error
+// of classify.
+func (tx *transaction) noteOptions(r *request, unclassified error) {
+	tx.withOptions = strings.ToUpper(string(r.argv[0]))
+	tx.aborted = tx.aborted || unclassified != nil
+	if r.Route != nil {
+		tx.join(r)
+	}
+}
+
 func (c *connection) queueMoved(r request) error {
 	tx := c.tx
 	if err := c.observe(&r); err != nil {
@@ -253,9 +272,6 @@ func (c *connection) exec(argv [][]byte) error {
 	}
 	use := tx.moved
 	defer c.endTransaction()
-	if len(argv) > 1 {
-		return c.pass(argv) // Redis aborts the transaction
-	}
 	if use != nil {
 		c.noteSide(use.Route)
 		if err := c.drain(); err != nil {

@@ -14,7 +14,8 @@ var monitoringCommands = []string{
 // OnlyMonitors reports whether the user may run only commands such as PING and INFO. Having no keys
 // is not enough, because ACL SETUSER, CONFIG and FLUSHALL need none. It is false for a nil User.
 func (u *User) OnlyMonitors() bool {
-	return u != nil && !slices.ContainsFunc(u.selectors, (*selector).exceedsMonitoring)
+	return u != nil && !u.hasUnknown &&
+		!slices.ContainsFunc(u.selectors, (*selector).exceedsMonitoring)
 }
 
 func (s *selector) exceedsMonitoring() bool {

@@ -14,7 +14,7 @@ func TestOnlyMonitors(t *testing.T) {
 		"-@all +ping +client":                       false,
 		"-@all +ping (~lock:* -@all +set)":          false,
 	} {
-		users, err := Parse([]string{"user u on nopass " + rules}, func(string) ([]string, error) {
+		users, err := Parse([]string{"user u on nopass " + rules}, 0, func(string) ([]string, error) {
 			return []string{"ping", "get"}, nil
 		})
 		if got := users["u"].OnlyMonitors(); got != want || err != nil {

@@ -14,18 +14,22 @@ func (u *User) AcceptsAnyPassword() bool { return u != nil && u.enabled && u.noP
 // the prefixes. writes is the reply to ACL CAT write. Unlike Allows, it returns true when in doubt.
 // The permission to run scripts does not count, because Redis checks each command of a script.
 func (u *User) MayWrite(writes, prefixes []string) bool {
-	return u != nil && slices.ContainsFunc(u.selectors, func(s *selector) bool {
+	if u == nil {
+		return false
+	}
+	return u.hasUnknown || slices.ContainsFunc(u.selectors, func(s *selector) bool {
 		return s.hasKeys(prefixes) && s.runsAny(writes)
 	})
 }
 
 // PossibleWriters returns the sorted names of the users in the lines of ACL LIST whose key patterns
-// allow a write to a key that has one of the prefixes. It ignores their commands, so it needs no
-// ACL CAT.
-func PossibleWriters(lines, prefixes []string) (names []string, err error) {
-	users, err := Parse(lines, func(string) ([]string, error) { return nil, nil })
+// allow a write to a key that has one of the prefixes, or that have an unknown rule. It ignores
+// their commands, so it needs no ACL CAT.
+func PossibleWriters(lines []string, database int, prefixes []string) (names []string, err error) {
+	users, err := Parse(lines, database, noCategories)
+	hasKeys := func(s *selector) bool { return s.hasKeys(prefixes) }
 	for name, u := range users {
-		if slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.hasKeys(prefixes) }) {
+		if u.hasUnknown || slices.ContainsFunc(u.selectors, hasKeys) {
 			names = append(names, name)
 		}
 	}
@@ -35,7 +39,7 @@ func PossibleWriters(lines, prefixes []string) (names []string, err error) {
 
 // hasKeys reports whether a pattern for writes matches a key that has one of the prefixes.
 func (s *selector) hasKeys(prefixes []string) bool {
-	return slices.ContainsFunc(s.write, func(pattern string) bool {
+	return !s.lacksDatabase && slices.ContainsFunc(s.write, func(pattern string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool {
 			return matchesWithPrefix(pattern, prefix)
 		})

@@ -20,7 +20,7 @@ func TestS39_MayWriteFindsEveryWriter(t *testing.T) {
 		"~cache:* ~lock ~locks:* +@all": false,
 		"~lock:* +get (~cache:* +set)":  false,
 	} {
-		users, err := Parse([]string{"user u on " + rules}, func(name string) ([]string, error) {
+		users, err := Parse([]string{"user u on " + rules}, 0, func(name string) ([]string, error) {
 			return categories[name], nil
 		})
 		if err != nil {

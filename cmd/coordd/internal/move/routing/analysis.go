@@ -69,6 +69,7 @@ func Analyze(source []byte) *Script {
 	script, seen := &Script{renewal: parseRenewal(source)}, map[string]bool{}
 	for _, arguments := range a.calls {
 		for _, name := range arguments[0].forms() {
+			script.selects = script.selects || strings.EqualFold(name[0].text, "select")
 			for _, operand := range nameOperands(name, arguments) {
 				for _, form := range operand.forms() {
 					if id := fmt.Sprint(name, form); !seen[id] {
@@ -92,6 +93,9 @@ func nameOperands(name template, arguments []*value) (names []*value) {
 	}
 	argv[0] = []byte(strings.ToLower(name[0].text))
 	keys, known := move.NamesOf(string(argv[0]), argv)
+	if slices.Contains(laterKeys, string(argv[0])) {
+		return arguments[1:]
+	}
 	if !known || len(name) > 1 {
 		at := min(1, len(arguments)-1) // redis.call(unpack(x)) has one argument
 		return arguments[at : at+1]

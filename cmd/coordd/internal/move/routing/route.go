@@ -23,6 +23,8 @@ type Request struct {
 	Script *Script
 	// Keys is the reply to COMMAND GETKEYS, for a request of which NeedsKeys is true.
 	Keys [][]byte
+	// Invalid is set instead if Redis lacks the command, or takes another number of arguments.
+	Invalid bool
 }
 
 // Route describes a request or a transaction that uses moved names.
@@ -118,27 +120,20 @@ func redact(name string) string {
 	return strconv.Quote(name)
 }
 
-// NeedsKeys reports whether only Redis can tell if the request uses moved keys.
-func (t *Table) NeedsKeys(r Request) bool {
-	if r.OtherDatabase || !slices.ContainsFunc(r.Argv[1:], t.Covers) {
-		return false
-	}
-	_, known := move.NamesOf(strings.ToLower(string(r.Argv[0])), r.Argv)
-	return !known
-}
-
 // Route returns how a request uses moved names, or nil if it goes to Redis without a permit.
 func (t *Table) Route(r Request) *Route {
 	if r.Script == nil && !slices.ContainsFunc(r.Argv[1:], t.Covers) {
 		return nil
 	}
 	name := strings.ToLower(string(r.Argv[0]))
-	if r.OtherDatabase && !move.IsPublish(name) {
+	fromOutside := r.OtherDatabase && !move.IsPublish(name)
+	if fromOutside && !t.entersDatabase(name, r) {
 		return nil
 	}
 	declared, known := move.NamesOf(name, r.Argv)
-	if !known {
-		declared = r.Keys
+	unclear := t.isUnclear(name, r, declared)
+	if unclear {
+		declared = t.unclearKeys(name, r)
 	}
 	route := &Route{Command: name, Tokens: name == "fence"}
 	for _, key := range declared {
@@ -166,6 +161,12 @@ func (t *Table) Route(r Request) *Route {
 		route.Names = route.Computed
 		unsupported("%s uses the moved name %s without declaring it as a key",
 			strings.ToUpper(name), redact(route.Names[0]))
+	case fromOutside:
+		unsupported("%s reaches the moved name %s from another database",
+			strings.ToUpper(name), t.Quote(route.Names[0]))
+	case unclear && known:
+		unsupported("coordd does not support the options of %s, used on %s",
+			strings.ToUpper(name), t.Quote(route.Names[0]))
 	case !known:
 		unsupported("coordd has no command %.40s, used on %s",
 			strings.ToUpper(name), t.Quote(route.Names[0]))

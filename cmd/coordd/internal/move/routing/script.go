@@ -12,6 +12,7 @@ import (
 type Script struct {
 	calls   []call
 	renewal Renewal
+	selects bool // it calls SELECT
 }
 
 // call is one name in one redis.call.
