@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/pause"
 )
 
 const renewJob = "PEXPIRE job 600000"
@@ -65,6 +66,26 @@ func TestUnlockOverCutLinkFreesNoExtendedHold(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The leader returns as soon as its successor serves, so it was away for no longer than an election.
+func TestUnlockAtReplacedLeaderFreesNoNewerHold(t *testing.T) {
+	withDelayCluster(t, 3, fsm.NewestVersion, func(c delayCluster) {
+		cut := c.Leader()
+		late, patient, other := c.connect(cut), c.connect(cut), c.connect(c.Follower())
+		late.want(lockJob, "+OK")
+		other.want("SET untouched me PX 600000", "+OK")
+		time.Sleep(pause.Interval)
+		c.Isolate(cut)
+		late.send(request(unlockJob))
+		patient.send(request("DELIFEQ untouched me"))
+		time.Sleep(400 * time.Millisecond)
+		relockJob(other)
+		c.Rejoin(cut)
+		late.wantClosed()
+		patient.wantNext(":1")
+		other.want("GET job", `"me"`)
+	})
 }
 
 // Each release arrives before a renewal of its lock, and may be applied after it.

@@ -115,7 +115,7 @@ func (f *Forwarder) take(remote bool) (calls []*call, requests []request.Request
 	for i, c := range calls {
 		requests[i] = c.remainder()
 		if c.HasArrival {
-			requests[i].Delay = f.MeasureDelay(c.Arrival)
+			requests[i].Delay = f.MeasureDelay(c.Arrival, remote)
 		}
 		if f.numbers != nil {
 			requests[i].ID.LowWater = f.numbers.lowWater

@@ -22,8 +22,8 @@ type sender struct {
 	resumed time.Duration // the first one after a silence of maxStall
 }
 
-// RecordContact takes how long ago this node last heard a leader, which is 0 while it serves as the
-// leader. It is called once per pause.Interval, from the first contact on.
+// RecordContact takes how long ago this node last heard a leader. From the first contact on, either
+// it or RecordLeading is called once per pause.Interval.
 func (t *Tracker) RecordContact(age time.Duration) {
 	now := t.pauses.Now()
 	t.mu.Lock()

@@ -74,7 +74,7 @@ func TestWhichRequestsAreStalled(t *testing.T) {
 		}
 		p.leader.RecordPosition(uint64(p.now.Milliseconds()), 0)
 		p.leader.RecordContact(0)
-		if from := p.writesFrom(t, p.follower.MeasureDelay(arrival)); (from != 0) != c.stalled ||
+		if from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true)); (from != 0) != c.stalled ||
 			c.stalled && from != 6101 {
 			t.Errorf("%s: the writes from %d on are protected", what, from)
 		}
@@ -90,7 +90,7 @@ func TestStallFollowsElectionTimeout(t *testing.T) {
 				p := startPair(&pair{probeInterval: 300 * ms, electionTimeout: timeout})
 				arrival := pause.Arrival{At: p.now}
 				p.passTime(length, f)
-				if from := p.writesFrom(t, p.follower.MeasureDelay(arrival)); (from != 0) != (length > limit) {
+				if from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true)); (from != 0) != (length > limit) {
 					t.Errorf("timeout %s, fault %d of %s: the index is %d", timeout, f, length, from)
 				}
 			}
@@ -107,7 +107,7 @@ func TestTransitStallsOnlyIfNothingElseArrives(t *testing.T) {
 		{maxStall, time.Minute, false}, {overdue, time.Minute, true},
 	} {
 		p := newPair(300 * ms)
-		delay := p.follower.MeasureDelay(pause.Arrival{At: p.now})
+		delay := p.follower.MeasureDelay(pause.Arrival{At: p.now}, true)
 		p.deliver(t, delay, unlock)
 		p.passTime(c.silence, cut)
 		for range c.busy / pause.Interval {
@@ -126,7 +126,7 @@ func TestStartOfNodeIsNoStall(t *testing.T) {
 	arrival := pause.Arrival{At: p.now}
 	p.passTime(900*ms, cut)
 	p.passTime(pause.Interval, healthy)
-	if from := p.writesFrom(t, p.follower.MeasureDelay(arrival)); from != 0 {
+	if from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true)); from != 0 {
 		t.Errorf("after a start of the sender, the index is %d", from)
 	}
 
@@ -135,7 +135,7 @@ func TestStartOfNodeIsNoStall(t *testing.T) {
 	p.leader = p.newTracker()
 	p.passTime(time.Second, election)
 	p.passTime(pause.Interval, healthy)
-	if from := p.writesFrom(t, p.follower.MeasureDelay(arrival)); from != 0 {
+	if from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true)); from != 0 {
 		t.Errorf("after a start of the leader, the index is %d", from)
 	}
 }
@@ -148,7 +148,7 @@ func TestShortDelayAtProxyIsOnlyStall(t *testing.T) {
 		p := newPair(300 * ms)
 		arrival := pause.Arrival{At: p.now, Upstream: upstream}
 		p.passTime(time.Minute, healthy)
-		got, _ := p.deliver(t, p.follower.MeasureDelay(arrival), unlock).(command.Late)
+		got, _ := p.deliver(t, p.follower.MeasureDelay(arrival, true), unlock).(command.Late)
 		if got.WritesFrom != want.WritesFrom || got.GrantsFrom != want.GrantsFrom {
 			t.Errorf("after %s at a proxy: got %+v, want %+v", upstream, got, want)
 		}
@@ -176,7 +176,7 @@ func TestPacketAtEndOfLongPauseKeepsRuleForGrants(t *testing.T) {
 		p := startPair(&pair{probeInterval: 300 * ms})
 		arrival := pause.Arrival{At: p.now, Later: c.later}
 		p.passTime(3*time.Second, followerPaused)
-		got, _ := p.deliver(t, p.follower.MeasureDelay(arrival), unlock).(command.Late)
+		got, _ := p.deliver(t, p.follower.MeasureDelay(arrival, true), unlock).(command.Late)
 		got.Op = nil
 		if got != c.want {
 			t.Errorf("with a packet after %s: got %+v, want %+v", c.later, got, c.want)

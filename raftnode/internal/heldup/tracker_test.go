@@ -89,7 +89,7 @@ func TestWhichRequestsAreHeldUp(t *testing.T) {
 		arrival := pause.Arrival{At: p.now}
 		p.passTime(c.length, c.fault)
 		p.passTime(c.queue, healthy)
-		delay := p.follower.MeasureDelay(arrival)
+		delay := p.follower.MeasureDelay(arrival, true)
 		p.passTime(c.transit, healthy)
 		if index, heldUp := p.leader.judgeDelay(delay); index != c.index || heldUp != (c.index != 0) {
 			t.Errorf("%s: held up is %t with index %d, want index %d", c.what, heldUp, index, c.index)
@@ -106,7 +106,7 @@ func TestQueueAroundPausesCountsOnlyIfLeaderRanMeanwhile(t *testing.T) {
 			for pauses := 1; pauses <= 2; pauses++ {
 				p.passTime(1200*time.Millisecond, f)
 				p.passTime(queue, healthy)
-				_, heldUp := p.leader.judgeDelay(p.follower.MeasureDelay(arrival))
+				_, heldUp := p.leader.judgeDelay(p.follower.MeasureDelay(arrival, true))
 				if heldUp != (f != allPaused) {
 					t.Errorf("fault %d, %d times, queue of %v: held up is %t", f, pauses, queue, heldUp)
 				}
@@ -119,7 +119,7 @@ func TestRareProbesAreNoLossOfContact(t *testing.T) {
 	p := newPair(2 * time.Second)
 	arrival := pause.Arrival{At: p.now}
 	p.passTime(time.Minute, healthy)
-	if delay := p.follower.MeasureDelay(arrival); delay.Age != 0 {
+	if delay := p.follower.MeasureDelay(arrival, true); delay.Age != 0 {
 		t.Errorf("the request has the age %s", delay.Age)
 	}
 }
@@ -138,7 +138,7 @@ func TestRestartedLeaderUsesPositionOfSender(t *testing.T) {
 	p.passTime(2*time.Second, followerPaused)
 	p.leader = p.newTracker()
 	p.passTime(2*time.Second, followerPaused)
-	if index, _ := p.leader.judgeDelay(p.follower.MeasureDelay(arrival)); index != 6000 {
+	if index, _ := p.leader.judgeDelay(p.follower.MeasureDelay(arrival, true)); index != 6000 {
 		t.Errorf("the index is %d", index)
 	}
 }
