@@ -29,9 +29,10 @@ func (n *Node) settingsInUse() map[string]string {
 	if loaded == nil { // the node is from Open
 		return nil
 	}
-	// A node needs the first three only to start, so a change needs no restart.
+	// A node needs the first four only to start, so a change needs no restart.
 	config.Join, config.BootstrapExpect = loaded.Join, loaded.BootstrapExpect
 	config.TokensFromClock, config.SmallTokens = loaded.TokensFromClock, loaded.SmallTokens
+	config.GrantAfter = loaded.GrantAfter
 	config.TLSClientCA = loaded.TLSClientCA
 	var overridden []string
 	stored, _ := n.raft.Users()

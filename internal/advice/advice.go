@@ -12,7 +12,7 @@ const ReplaceNode = "keep this data directory, because it may be the only copy. 
 	"members have a quorum, replace this node with one that has " + EmptyDirectory +
 	"; otherwise use coordd recover or coordd restore"
 
-// WaitAfterRestore precedes the remaining time in the refusal of a cluster that was just restored.
+// WaitAfterRestore precedes the remaining time in the refusal of a restored or new cluster.
 // It is part of the protocol and must not change: the refusal needs the code LOADING so that Redis
 // clients retry, and commands tell it from a missing leader by these words.
 const WaitAfterRestore = "it grants nothing for"

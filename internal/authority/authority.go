@@ -61,10 +61,20 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// NodesSubject returns the subject of the authority that signs a cluster's peer certificates.
+func NodesSubject(cluster string) string { return "nodes of " + cluster }
+
+// CreatedAt returns when the first authority of a series of rotations was created.
+func CreatedAt(authority *x509.Certificate) time.Time { return authority.NotBefore.Add(clockSkew) }
+
 // New returns the certificate and key of a new authority that is valid for ten years.
-func New(subject string) (Pair, error) {
+func New(subject string) (Pair, error) { return NewSince(subject, time.Now()) }
+
+// NewSince is New for an authority that replaces another, and keeps its time of CreatedAt.
+func NewSince(subject string, created time.Time) (Pair, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: subject},
+		NotBefore:             created.Add(-clockSkew),
 		NotAfter:              time.Now().AddDate(authorityYears, 0, 0),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		IsCA:                  true,
@@ -100,7 +110,7 @@ func (a *Authority) sign(template *x509.Certificate, key *ecdsa.PrivateKey) (Pai
 	if err != nil {
 		return Pair{}, err
 	}
-	template.SerialNumber, template.NotBefore = serial, time.Now().Add(-clockSkew)
+	template.SerialNumber = serial
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 	if err != nil {
 		return Pair{}, err
@@ -168,6 +178,7 @@ func (a *Authority) Sign(request Request) (Pair, error) {
 	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: request.Subject},
+		NotBefore:   time.Now().Add(-clockSkew),
 		NotAfter:    time.Now().Add(request.Life),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

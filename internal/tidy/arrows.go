@@ -51,7 +51,7 @@ var rooms = []room{
 	},
 	{"raftnode", []string{"raftnode", "fsm", "ring", "transport", "transport/peer",
 		"internal/advice", "internal/checkedjson", "internal/durable", "internal/freeport",
-		"internal/pathcheck", "internal/tokenscale",
+		"internal/authority", "internal/pathcheck", "internal/tokenscale",
 		"internal/dial", "internal/inspection", "internal/logqueue", "internal/pause",
 		"internal/syncutil"}, nil,
 		"a node knows no door: the doors know it, through package transport"},

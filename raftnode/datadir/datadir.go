@@ -240,12 +240,13 @@ func (d *Dir) SetFounded(clusterID string) error {
 
 // SetBootstrapped records on the founder that Raft's first configuration is written.
 func (d *Dir) SetBootstrapped() error {
+	restored := d.HasSeed()
 	return d.change(func(identity *Identity) error {
 		if !identity.Founder {
 			return errors.New(
 				"only the node that coordinates the bootstrap writes the first configuration")
 		}
-		identity.Bootstrapped = true
+		identity.Bootstrapped, identity.StartedEmpty = true, !restored
 		return nil
 	})
 }

@@ -24,3 +24,15 @@ func (s *site) installAndLock(hosts string) {
 	s.coordd("lock first -- true")
 	s.unchangedBy(func() { s.operator.run("deploy/install") })
 }
+
+func TestInstallerAllowsForGrantAfter(t *testing.T) {
+	s := bootSiteAt(t, "10.0.0.1")
+	output := s.operator.run(`coordd init 10.0.0.1 >/dev/null
+		sed -i '1i grant-after = "45s"' cluster/settings.toml; coordd init >/dev/null
+		deploy/install --wait 15s 2>&1`)
+	if !strings.Contains(output, "more before it grants locks") {
+		t.Errorf("the installer did not report the wait:\n%s", output)
+	}
+	s.checkComplete("cluster")
+	s.coordd("lock first -- true")
+}

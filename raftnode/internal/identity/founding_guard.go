@@ -17,10 +17,6 @@ import (
 // A silent address in the list to join may be that of a member, so a node neither founds a cluster
 // nor agrees to one unless every address has answered in the latest round.
 
-// foundingQuiet is how long a cluster that is founded with Config.Voters grants nothing. It may
-// follow a lost one, whose clients still hold their locks.
-const foundingQuiet = time.Minute
-
 // discoverGuarded is what the founding decides on. It hides the other empty nodes while this one
 // must not found a cluster.
 func (c *Cluster) discoverGuarded() []bootstrap.Sighting {

@@ -70,9 +70,11 @@ func (c *Cluster) WatchOthers(ctx context.Context) {
 // only member.
 func (c *Cluster) foundedAlone() bool {
 	identity := c.config.Dir.Identity()
-	return identity.Founder && identity.Promise != nil && len(identity.Promise.Members) == 1 &&
-		len(c.config.Servers()) == 1 &&
+	// Release 0.2 recorded no predecessors, so only the quiet period shows its restores.
+	startedEmpty := identity.StartedEmpty ||
 		len(c.config.Machine.Predecessors()) == 0 && c.config.Machine.QuietUntil() == 0
+	return identity.Founder && identity.Promise != nil && len(identity.Promise.Members) == 1 &&
+		len(c.config.Servers()) == 1 && startedEmpty
 }
 
 // contactOtherClusters asks each known node of another cluster about that cluster. A node of

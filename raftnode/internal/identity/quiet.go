@@ -5,16 +5,45 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/advice"
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/transport"
 )
 
-// BeginQuiet starts the period in which a restored cluster grants nothing, because clients of the
-// former cluster may still hold locks that the restored state lacks. It ends at an instant of
+const (
+	// foundingQuiet is the default quiet period of a new cluster that may follow a lost one.
+	foundingQuiet = time.Minute
+	// firstInstallation is how soon after coordd init a new cluster counts as the first with its
+	// files.
+	firstInstallation = time.Hour
+)
+
+// quietOfNewCluster returns how long a cluster that is created now grants nothing, and why. Its
+// disks are empty, so only its settings and the age of its files can suggest an earlier cluster.
+func (c *Cluster) quietOfNewCluster() (quiet time.Duration, why string) {
+	switch {
+	case c.config.GrantAfter != 0:
+		return max(c.config.GrantAfter, 0), "grant-after is set"
+	case c.config.Voters > 0:
+		return foundingQuiet, "voters is set"
+	}
+	// Node certificates are renewed, and the age of an operator's own authority says nothing.
+	for _, signer := range c.config.Authorities() {
+		created := authority.CreatedAt(signer)
+		if signer.Subject.CommonName == authority.NodesSubject(c.config.ClusterName) &&
+			c.config.WallClock().Sub(created) > firstInstallation {
+			return foundingQuiet, "its certificate authority was created over an hour ago, at " +
+				created.UTC().Format(time.RFC3339)
+		}
+	}
+	return 0, ""
+}
+
+// BeginQuiet starts the period in which a restored or new cluster grants nothing, because clients
+// of a former cluster may still hold locks that its state lacks. It ends at an instant of
 // replicated time, or at once if that is 0.
-// A cluster that was founded with Config.Voters has such a period too.
 func (c *Cluster) BeginQuiet(until command.Instant) {
-	c.restored.Store(len(c.config.Machine.Predecessors()) > 0 || c.config.Voters == 0)
+	c.restored.Store(len(c.config.Machine.Predecessors()) > 0)
 	c.quietUntil.Store(int64(until))
 }
 

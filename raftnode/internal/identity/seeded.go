@@ -31,17 +31,20 @@ func (c *Cluster) beginLog(stores *store.Stores, configuration raft.Configuratio
 
 // firstState returns the initial state of a new cluster, or nil if that is empty.
 func (c *Cluster) firstState() (*fsm.Machine, error) {
-	var quietMs int64
-	if c.config.Voters > 0 {
-		quietMs = foundingQuiet.Milliseconds()
-	}
 	seed, err := c.config.Dir.OpenSeed()
-	switch {
-	case err == nil:
+	if err == nil {
 		defer seed.Close()
 		return recovery.ReadBackup(seed)
-	case !errors.Is(err, os.ErrNotExist):
+	}
+	if !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("open the state that was restored: %w", err)
+	}
+	quiet, why := c.quietOfNewCluster()
+	if quiet > 0 {
+		c.log.Info("this new cluster waits before it grants locks, because clients of an earlier one "+
+			"may still hold them; the setting grant-after changes the time", "wait", quiet, "reason", why)
+	}
+	switch quietMs := quiet.Milliseconds(); {
 	case c.config.TokensFromClock:
 		return c.createStateAtClock(quietMs)
 	case c.config.TokenFloor > 0:

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/serve"
 	"github.com/coordd/coordd/internal/authority"
@@ -44,7 +45,7 @@ func secretFiles(secret, suffix string) []string {
 
 func authoritySubject(name, cluster string) string {
 	if name == nodesAuthority {
-		return "nodes of " + cluster
+		return authority.NodesSubject(cluster)
 	}
 	return "coordd " + cluster
 }
@@ -58,7 +59,12 @@ func (f *folder) createSecret(secret, suffix string) error {
 		f.put(names[0], base64.StdEncoding.EncodeToString(key))
 		return nil
 	}
-	pair, err := authority.New(authoritySubject(secret, f.record.Name))
+	// A rotation must not make the files look new, because nodes tell a reinstall by their age.
+	created := time.Now()
+	if former := f.certificate(secret); former != nil && authority.CreatedAt(former).Before(created) {
+		created = authority.CreatedAt(former)
+	}
+	pair, err := authority.NewSince(authoritySubject(secret, f.record.Name), created)
 	f.put(names[0], pair.Key)
 	f.put(names[1], pair.Certificate)
 	return err

@@ -207,7 +207,9 @@ var (
 		"tls-cert", "tls-key", "peer-tls-cert", "peer-tls-key", "peer-tls-ca",
 	}
 	// reloadedFlags need no restart.
-	reloadedFlags = []string{"join", "bootstrap-expect", "tokens-from-clock", "tls-client-ca"}
+	reloadedFlags = []string{
+		"join", "bootstrap-expect", "tokens-from-clock", "grant-after", "tls-client-ca",
+	}
 	// chartFlags are set by the Helm chart, as are all addresses.
 	chartFlags = []string{
 		"data-dir", "bootstrap-expect", "join", "auto-replace", "zone", "shutdown-delay",

@@ -23,7 +23,7 @@ func declareServe(set *options.Set) *serveFlags {
 	f := &serveFlags{}
 	f.AddFlags(set.FlagSet)
 	f.AddVotersFlags(set.FlagSet)
-	f.AddNamedFlags(set.FlagSet, "redis-version")
+	f.AddNamedFlags(set.FlagSet, "redis-version", "grant-after")
 	f.logs.Declare(set, "info")
 	set.StringVar(&f.WatchFile, "config", "",
 		"TOML file with settings named like these flags; flags and environment override it")
@@ -81,7 +81,7 @@ func groupServeFlags(set *options.Set) {
 	set.Group("Node and cluster",
 		"config FILE", "data-dir DIR", "cluster-name NAME", "bootstrap-expect", "join",
 		"node-id ID", "zone NAME", "voters", "handover-timeout", "auto-replace",
-		"token-floor TOKEN", "tokens-from-clock", "machine-version", "finalize-after")
+		"token-floor TOKEN", "tokens-from-clock", "grant-after", "machine-version", "finalize-after")
 	set.Group("Network",
 		"redis-addr", "http-addr", "peer-addr", "gossip-addr", "advertise-redis-addr",
 		"advertise-http-addr", "advertise-peer-addr", "advertise-gossip-addr", "shutdown-delay")

@@ -119,6 +119,7 @@ spec:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 300
+          # Never use /readyz here: a new cluster is not ready during its grant-after.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             timeoutSeconds: 5
