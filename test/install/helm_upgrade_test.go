@@ -103,7 +103,8 @@ func TestHelmUpgradeKeepsReleasedValues(t *testing.T) {
 
 		install("coordd", old, "--values", allValues,
 			"--set", "extraEnv[0].name=COORDD_SHUTDOWN_DELAY,extraEnv[0].value=7s")
-		install("shop", old+"-proxy", record)
+		// The schema of 0.13 has no value insecure, and later charts accept this in its place.
+		install("shop", old+"-proxy", record, "--set=extraArgs={--listen-tls-cert=/own}")
 		// Charts before 0.7 use the namespace "default", and later ones their own.
 		installed := run(t, server.kubectl("get", "deployment/shop", namespace, "--output=yaml"))
 		endpoints := regexp.MustCompile(`--endpoints=\S+`).FindString(installed)

@@ -152,7 +152,6 @@ func (d *deploy) explain(released, entered time.Time, lastToken, nextToken int64
 // node was failing.
 func TestWaitersDieWhileNodesFail(t *testing.T) {
 	onlyInFull(t)
-	needsWithdrawals(t)
 	const processes = 8
 	d := &deploy{
 		run: newRun(t, suite.programs[0]), deaths: map[int]time.Time{},

@@ -10,15 +10,7 @@ import (
 	"github.com/coordd/coordd/internal/testkit/respproxy"
 )
 
-// needsWithdrawals skips a case at nodes of a release, which may lack the capability.
-func needsWithdrawals(t *testing.T) {
-	if *releaseFlag != "" {
-		t.Skip("needs nodes that withdraw the waits of dead clients")
-	}
-}
-
 func TestDeadWaiterCostsNothing(t *testing.T) {
-	needsWithdrawals(t)
 	allInterfacesAtOnce(t, func(r *run) {
 		live := r.locker()
 		for i, end := range []func(*hold){
