@@ -80,7 +80,8 @@ func TestAddressChangesToHostName(t *testing.T) {
 	skipAddressChangeUnderRace(t)
 	for _, renamed := range []int{1, 3} {
 		t.Run(fmt.Sprint(renamed, " of 3"), func(t *testing.T) {
-			c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
+			options := clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()}
+			c := clustertest.Start(t, options)
 			c.Do(0, set("held", "me"))
 			for i := range renamed {
 				c.StopNode(i)

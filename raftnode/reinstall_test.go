@@ -71,7 +71,8 @@ func timeToGrant(t *testing.T, c *clustertest.Cluster) time.Duration {
 			if transport.CodeOf(err) != command.CodeNoLeader ||
 				!strings.Contains(text, "this cluster is new") ||
 				!strings.Contains(text, advice.WaitAfterRestore) {
-				t.Fatalf("after %s: the status has %q, and the refusal is %v", time.Since(began), reason, err)
+				t.Fatalf("after %s: the status has %q, and the refusal is %v",
+					time.Since(began), reason, err)
 			}
 		}
 	}

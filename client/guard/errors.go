@@ -37,7 +37,7 @@ func (e *StaleError) Error() string {
 		e.Fence.token, e.Fence.label(), e.Newest)
 }
 
-// youngerAdvice says what to do about a younger cluster. It takes the token that a guard has stored.
+// youngerAdvice says what to do about a younger cluster. It takes a guard's stored token.
 const youngerAdvice = "make sure that no other cluster serves these locks, and run: " +
 	"coordd tokens raise --above %d (use the highest token of all guards)"
 

@@ -22,7 +22,7 @@ var (
 	initDirectories = flag.Bool("init", false,
 		"build every release, and test the directories that its coordd init writes")
 	builtReleases = flag.String("built", "",
-		"with -init or -unfinalized, a `directory` that has the releases' programs, named as in coordd-0.5")
+		"a `directory` that has the releases' programs, named as in coordd-0.5")
 )
 
 // firstWithInit is the index of release 0.5.

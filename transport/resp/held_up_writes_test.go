@@ -68,7 +68,7 @@ func TestUnlockOverCutLinkFreesNoExtendedHold(t *testing.T) {
 	}
 }
 
-// The leader returns as soon as its successor serves, so it was away for no longer than an election.
+// The leader returns as soon as its successor serves, so it was away for only an election.
 func TestUnlockAtReplacedLeaderFreesNoNewerHold(t *testing.T) {
 	withDelayCluster(t, 3, fsm.NewestVersion, func(c delayCluster) {
 		cut := c.Leader()

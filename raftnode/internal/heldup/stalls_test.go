@@ -90,7 +90,8 @@ func TestStallFollowsElectionTimeout(t *testing.T) {
 				p := startPair(&pair{probeInterval: 300 * ms, electionTimeout: timeout})
 				arrival := pause.Arrival{At: p.now}
 				p.passTime(length, f)
-				if from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true)); (from != 0) != (length > limit) {
+				from := p.writesFrom(t, p.follower.MeasureDelay(arrival, true))
+				if (from != 0) != (length > limit) {
 					t.Errorf("timeout %s, fault %d of %s: the index is %d", timeout, f, length, from)
 				}
 			}

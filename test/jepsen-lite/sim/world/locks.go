@@ -237,7 +237,9 @@ func (s *session) useLock() {
 	c, name := s.client, s.client.lockName("native")
 	s.owners++
 	by := command.Credentials{Session: s.id}
-	acquire := command.HoldAcquire{Names: []string{name.Key}, By: by, Owner: fmt.Sprint("o", s.owners)}
+	acquire := command.HoldAcquire{
+		Names: []string{name.Key}, By: by, Owner: fmt.Sprint("o", s.owners),
+	}
 	if c.chance.IntN(3) > 0 {
 		acquire.WaitMilliseconds = between(c.chance, 100*time.Millisecond, 4*time.Second).Milliseconds()
 	}
