@@ -55,6 +55,7 @@ func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint
 			more = false
 			continue
 		case a.stage == stageGhost && op.Now:
+			e.m.tracer.unreserve(&a)
 			e.vacate(id, &a)
 		case a.stage == stageHeld:
 			e.endHold(id, a, s.forcedEnding(a, op))

@@ -22,6 +22,7 @@ type NameSummary struct {
 	Hold    command.WaiterID
 	Session command.SessionID
 	Client  string
+	Owner   string
 
 	state any // a frozen *reader; see Machine.impl
 	parts *parts
@@ -88,7 +89,7 @@ func (v *view) summarize(n *NameSummary, key nameKey, record *nameRecord) {
 		hold, _ := v.s.acquires.Get(record.waiter)
 		session, _ := v.s.sessions.Get(record.session)
 		n.Kind, n.Native, n.Holders = v.modeOf(*record, lock), true, int(lock.live)
-		n.Since, n.Hold = hold.since, record.waiter
+		n.Since, n.Hold, n.Owner = hold.since, record.waiter, hold.owner
 		n.Session, n.Client = record.session, session.clientName
 	default:
 		n.Kind, n.Native = "reserved", true

@@ -40,6 +40,7 @@ const (
 	TraceMemberRemoved                      // Text
 	TraceGrant                              // a native hold began
 	TraceEnd                                // a native hold ended
+	TraceUnreserve                          // a forced unlock ended a reservation
 )
 
 // TraceStep is one access to a key, or one change of a native hold on one of its names.
@@ -59,6 +60,7 @@ type TraceStep struct {
 
 	Hold         command.WaiterID
 	Session      command.SessionID
+	Owner        string
 	Since, Ended command.Instant
 	TTLMs        int64 // of the hold or its session
 }
@@ -174,7 +176,7 @@ func (t *tracer) grant(id command.WaiterID, a *acquireRecord) {
 	}
 	for _, name := range a.names {
 		step := t.add(TraceGrant, command.Name{Key: name})
-		step.Token, step.Hold, step.Session = a.token, id, a.session
+		step.Token, step.Hold, step.Session, step.Owner = a.token, id, a.session, a.owner
 	}
 }
 
@@ -192,9 +194,18 @@ func (t *tracer) end(id command.WaiterID, a *acquireRecord, end *ending, session
 	for _, name := range a.names {
 		step := t.add(TraceEnd, command.Name{Key: name})
 		step.Token, step.Hold, step.Session, step.Text = a.token, id, a.session, session.clientName
-		step.Since, step.Ended, step.Reason = a.since, end.at, end.reason
+		step.Since, step.Ended, step.Reason, step.Owner = a.since, end.at, end.reason, a.owner
 		step.TTLMs, step.Deadline, step.Waited = ttl, deadline, a.since > a.asked
 		step.Shared = a.mode == command.Shared || a.mode == command.Semaphore
+	}
+}
+
+func (t *tracer) unreserve(a *acquireRecord) {
+	if !t.enabled {
+		return
+	}
+	for _, name := range a.names {
+		t.add(TraceUnreserve, command.Name{Key: name})
 	}
 }
 

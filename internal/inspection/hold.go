@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// MaxHolderBytes is how much of a lock's value or member is kept.
+	// MaxHolderBytes is how much of a lock's value, member or owner is kept.
 	MaxHolderBytes = 128
 	// MaxSuccessors is how many successors an overrun lists.
 	MaxSuccessors = 4
@@ -21,7 +21,8 @@ type Hold struct {
 	Token command.Token `json:"token"`
 	// Holder is the value or member of a Redis lock, or the client name of a native hold's session.
 	Holder  []byte            `json:"holder,omitempty"`
-	ID      command.WaiterID  `json:"id,omitzero"` // zero for a Redis lock
+	Owner   []byte            `json:"owner,omitempty"` // of a native hold
+	ID      command.WaiterID  `json:"id,omitzero"`     // zero for a Redis lock
 	Session command.SessionID `json:"session,omitzero"`
 	Since   command.Instant   `json:"since"`
 	Ended   command.Instant   `json:"ended,omitempty"` // 0 if no end has been seen
@@ -47,12 +48,12 @@ func (h *Hold) Same(other *Hold) bool {
 
 func (h *Hold) clone() Hold {
 	clone := *h
-	clone.Holder = bytes.Clone(h.Holder)
+	clone.Holder, clone.Owner = bytes.Clone(h.Holder), bytes.Clone(h.Owner)
 	return clone
 }
 
 // heapBytes estimates what the hold refers to. It counts a shared client in full.
-func (h *Hold) heapBytes() int { return cap(h.Holder) + h.Client.heapBytes() }
+func (h *Hold) heapBytes() int { return cap(h.Holder) + cap(h.Owner) + h.Client.heapBytes() }
 
 func (c *Client) heapBytes() int {
 	if c == nil {

@@ -13,13 +13,13 @@ const (
 	blockRows      = 144
 	blockTextBytes = 8 << 10 // the texts of one row always fit
 	maxWhyBytes    = 1024
-	maxIDBytes     = 32 // of a native hold and its session
+	maxIDBytes     = 32 // of a native hold, its session and the length of its owner
 )
 
 // The texts of a row.
 const (
 	textName   = iota
-	textHolder // after the IDs, if the hold is native
+	textHolder // after the IDs and the owner, if the hold is native
 	textReason
 	textActor
 	textWhy
@@ -99,6 +99,8 @@ func (b *block) hold(r *row) PastHold {
 	if r.flags&rowNative != 0 {
 		past.ID, past.Holder = cutID(past.Holder)
 		past.Session, past.Holder = cutID(past.Holder)
+		end := 1 + int(past.Holder[0])
+		past.Owner, past.Holder = past.Holder[1:end], past.Holder[end:]
 	}
 	if r.client > 0 {
 		past.Client = b.clients[r.client-1]
@@ -127,6 +129,7 @@ func (b *block) add(key string, database uint8, past *PastHold, used uint8, flag
 	r.bounds[textHolder] = uint16(len(texts))
 	if !past.ID.IsZero() {
 		texts, r.flags = appendID(appendID(texts, past.ID), past.Session), r.flags|rowNative
+		texts = append(append(texts, uint8(len(past.Owner))), past.Owner...)
 	}
 	texts = append(texts, past.Holder...)
 	r.bounds[textReason] = uint16(len(texts))
@@ -168,8 +171,8 @@ func (k *knowledge) keep(class classHash, name command.Name, past *PastHold, use
 		past.Actor, past.Why = clip(past.Actor, maxTextBytes), clip(past.Why, maxWhyBytes)
 	}
 	key := clip(name.Key, command.MaxNameBytes)
-	b := history.open(class,
-		len(key)+maxIDBytes+len(past.Holder)+len(past.Reason)+len(past.Actor)+len(past.Why))
+	b := history.open(class, len(key)+maxIDBytes+len(past.Owner)+len(past.Holder)+
+		len(past.Reason)+len(past.Actor)+len(past.Why))
 	before := b.size()
 	b.add(key, name.Database, past, used, rowFlags(ending))
 	if grown := b.size() - before; grown > 0 {

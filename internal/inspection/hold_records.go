@@ -58,7 +58,7 @@ const (
 
 	// MaxHoldsBytes limits the memory of a node's Holds.
 	MaxHoldsBytes = maxHeldBytes + maxExpiredBytes + maxOverrunBytes + maxHistoryBytes +
-		maxLossBytes + maxTallyBytes
+		maxLossBytes + maxTallyBytes + maxReservationBytes
 )
 
 var stageLimits = [stages]int{maxHeldBytes, maxExpiredBytes, maxOverrunBytes}

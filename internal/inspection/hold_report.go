@@ -23,6 +23,8 @@ type HoldReport struct {
 	Holds    []PastHold `json:"holds,omitempty"`
 	Overruns []Overrun  `json:"overruns,omitempty"`
 	Classes  []Class    `json:"classes,omitempty"`
+	// Reservations are those of the lock that an operator has ended. Every page has the newest.
+	Reservations []EndedReservation `json:"reservations,omitempty"`
 	// More means that there are older holds of the lock, or else older overruns.
 	More bool `json:"more,omitempty"`
 	// Databases has a bit for each other database in which the name has past holds.
@@ -112,6 +114,7 @@ func (h *Holds) copyLock(query *HoldQuery, index uint64) (*HoldReport, []block) 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	report := h.newReport(index)
+	report.Reservations = h.reservations.of(query)
 	if report.Current {
 		report.LossesSince = max(h.since, h.losses.evicted[partition], h.unlisted[partition])
 		report.Since = max(report.LossesSince, h.history.evicted[partition])
@@ -135,6 +138,7 @@ func (r *HoldReport) page(query *HoldQuery) {
 	slices.SortFunc(r.Overruns,
 		func(a, b Overrun) int { return query.cursorOf(&a).compare(query.cursorOf(&b)) })
 	slices.SortFunc(r.Classes, compareClasses)
+	r.Reservations = newestReservations(r.Reservations, from, count)
 	isLock := len(query.Name) > 0
 	r.More = r.More || len(r.Holds) > count || !isLock && len(r.Overruns) > count
 	r.Holds, r.Overruns = r.Holds[:min(len(r.Holds), count)], r.Overruns[:min(len(r.Overruns), count)]
@@ -178,6 +182,7 @@ func (r *HoldReport) add(report *HoldReport, node string) {
 	}
 	r.Clock, r.More = r.Clock.merge(report.Clock), r.More || report.More
 	r.Databases |= report.Databases
+	r.Reservations = append(r.Reservations, report.Reservations...)
 	for _, past := range report.Holds {
 		past.NodeID = node
 		r.addHold(past)
@@ -234,6 +239,9 @@ func (r *HoldReport) addOverrun(other Overrun) {
 func (h *Hold) complete(other *Hold) {
 	if other.Client != nil && (h.Client == nil || h.LateClient && !other.LateClient) {
 		h.Client, h.LateClient, h.NodeID = other.Client, other.LateClient, other.NodeID
+	}
+	if len(h.Owner) == 0 {
+		h.Owner = other.Owner
 	}
 	if h.Ended == 0 && other.Ended != 0 || h.Adopted && !other.Adopted {
 		h.Holder, h.Since, h.Ended, h.TTLMs = other.Holder, other.Since, other.Ended, other.TTLMs

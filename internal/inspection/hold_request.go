@@ -145,12 +145,17 @@ func (q *request) fingerprint() uint64 {
 // noteOperator adds who forced the end of a hold, and why.
 func (q *request) noteOperator(past *PastHold) {
 	if past.Reason == fsm.ReasonForced {
-		force, _ := q.single[0].(command.ForceUnlock)
-		if conditional, is := q.single[0].(command.ForceUnlockIf); is {
-			force = conditional.Unlock
-		}
-		past.Actor, past.Why = force.Actor, force.Reason
+		past.Actor, past.Why = q.operator()
 	}
+}
+
+// operator returns who sent a forced unlock, and why.
+func (q *request) operator() (actor, why string) {
+	force, _ := q.single[0].(command.ForceUnlock)
+	if conditional, is := q.single[0].(command.ForceUnlockIf); is {
+		force = conditional.Unlock
+	}
+	return force.Actor, force.Reason
 }
 
 // plainDelete returns the key of a DEL or UNLINK that is not part of a script or transaction, and

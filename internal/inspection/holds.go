@@ -66,6 +66,7 @@ type knowledge struct {
 	records         records
 	history, losses holdHistory // of the holds that ended normally, and of the others
 	tallies         tallies
+	reservations    reservations
 	// unlisted is the latest time at which a hold in progress or an overrun was evicted.
 	unlisted [partitions]command.Instant
 }
@@ -160,8 +161,12 @@ func (h *Holds) follow(request *fsm.TraceRequest, steps []fsm.TraceStep) {
 				h.adoptEnded(step, steps[:i])
 			}
 		case fsm.TraceGrant:
-			h.addSuccessor(hashName(step.Name), 0,
-				&Hold{Token: step.Token, ID: step.Hold, Session: step.Session, Since: h.entry.Now})
+			h.scratch = append(h.scratch[:0], clip(step.Owner, MaxHolderBytes)...)
+			h.addSuccessor(hashName(step.Name), 0, &Hold{
+				Token: step.Token, ID: step.Hold, Session: step.Session, Owner: h.scratch, Since: h.now,
+			})
+		case fsm.TraceUnreserve:
+			h.reservationEnded(step)
 		case fsm.TraceEnd:
 			h.nativeEnded(step)
 		}
@@ -378,8 +383,9 @@ func (h *Holds) nativeEnded(step *fsm.TraceStep) {
 	if isExpiry(step.Reason) && step.Ended < step.Deadline { // its session agreed to end early
 		past.TTLMs -= int64(step.Deadline - step.Ended)
 	}
-	h.scratch = append(h.scratch[:0], clip(step.Text, MaxHolderBytes)...)
-	past.Holder = h.scratch
+	client := clip(step.Text, MaxHolderBytes)
+	h.scratch = append(append(h.scratch[:0], client...), clip(step.Owner, MaxHolderBytes)...)
+	past.Holder, past.Owner = h.scratch[:len(client)], h.scratch[len(client):]
 	key := hashName(step.Name)
 	earlier := h.records.byName[key]
 	if earlier != nil || endingOf(step.Reason) != endNormal {

@@ -21,14 +21,15 @@ const (
 )
 
 type savedHead struct {
-	Owner      string
-	Index      uint64
-	Now, Since command.Instant
-	Missed     command.Token
-	Clock      Clock
-	Records    []savedRecord
-	Tallies    tallies
-	Blocks     int
+	Owner        string
+	Index        uint64
+	Now, Since   command.Instant
+	Missed       command.Token
+	Clock        Clock
+	Records      []savedRecord
+	Tallies      tallies
+	Blocks       int
+	Reservations []EndedReservation
 
 	Evicted, EvictedLosses, Unlisted [partitions]command.Instant
 }
@@ -97,6 +98,7 @@ func (h *Holds) copyForSave() (head *savedHead, losses, normal []block) {
 		Index: h.index, Now: h.now, Since: h.since, Missed: h.missed, Clock: h.clock,
 		Tallies: h.tallies.clone(), Evicted: h.history.evicted, EvictedLosses: h.losses.evicted,
 		Unlisted: h.unlisted, Records: make([]savedRecord, 0, len(h.records.byName)),
+		Reservations: slices.Clone(h.reservations.list),
 	}
 	for i := range h.records.queues {
 		for r := range h.records.queues[i].all {
@@ -144,6 +146,9 @@ func (h *Holds) Load(owner string, data []byte) (err error) {
 		clock: head.Clock, tallies: head.Tallies, unlisted: head.Unlisted,
 	}
 	h.history.evicted, h.losses.evicted = head.Evicted, head.EvictedLosses
+	for _, ended := range head.Reservations {
+		h.reservations.add(ended)
+	}
 	h.loadRecords(head.Records)
 	return h.loadBlocks(decoder, head.Blocks)
 }

@@ -80,7 +80,7 @@ var lockCommands = map[string]spec{
 	},
 	"LOCK.TOP": {
 		-1, roleReader, addsNothing, slowRead, noNames, parseTop,
-		"[BY order] [DESC] [KIND kind] [CONTENDED] [MATCH glob] [CURSOR cursor] [COUNT n]",
+		"[BY order] [DESC] [KIND kind] [CONTENDED] [MATCH glob] [UTF8] [CURSOR cursor] [COUNT n]",
 		"Lists locks and Redis keys, ordered by since (the default), deadline, name, kind, queued, " +
 			"conflicts or contention. It visits all names.",
 	},

@@ -100,7 +100,20 @@ func (s *Service) history(
 	reply.Elements = append(reply.Elements, view.report(&report, read).Elements...)
 	setField(&reply, "losses_known_since_unix_ms", view.unix(cmp.Or(report.LossesSince, read.Now)))
 	setField(&reply, "other_databases", command.Array(databases...))
+	setField(&reply, "ended_reservations", view.reservations(report.Reservations))
 	return reply
+}
+
+func (v holdView) reservations(all []inspection.EndedReservation) command.Reply {
+	rows := make([]command.Reply, len(all))
+	for i, ended := range all {
+		rows[i] = command.Map(
+			text("at_unix_ms"), v.unix(ended.At),
+			text("actor"), text(ended.Actor),
+			text("why"), text(ended.Why),
+		)
+	}
+	return command.Array(rows...)
 }
 
 func (s *Service) gatherHolds(
@@ -182,6 +195,7 @@ func (v holdView) hold(h *inspection.Hold) command.Reply {
 		text("waiter"), text(waiter),
 		text("session"), text(session),
 		text("client"), command.Bulk(client),
+		text("owner"), command.Bulk(h.Owner),
 		text("value"), command.Bulk(value),
 		text("since_ms"), command.Integer(int64(h.Since)),
 		text("ended_ms"), command.Integer(int64(h.Ended)),
@@ -208,7 +222,6 @@ func (v holdView) pastHold(past *inspection.PastHold) command.Reply {
 	row.Elements = append(row.Elements,
 		text("mode"), text(mode),
 		text("permits"), command.Integer(1),
-		text("owner"), text(""),
 		text("meta"), text(""),
 		text("waited_ms"), command.Integer(0),
 		text("held_ms"), command.Integer(int64(past.Ended-past.Since)),

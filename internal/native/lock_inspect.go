@@ -64,17 +64,13 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 			lookup.add(&content.members[i], subject)
 		}
 	}
-	since := int64(0)
 	for _, field := range []string{"holders", "waiters"} {
 		rows := rowsIn(info, field)
 		for i := range rows {
 			lookup.addNative(&rows[i])
-			if began := numberIn(rows[i], "since_ms"); field == "holders" && (i == 0 || began < since) {
-				since = began
-			}
 		}
 	}
-	setField(&info, "since_ms", command.Integer(since))
+	setField(&info, "since_ms", command.Integer(oldestGrant(rowsIn(info, "holders"))))
 	setField(&info, "type", text(content.typeName))
 	setField(&info, "value", shown(content.value))
 	setField(&info, "members_total", command.Integer(content.size))
@@ -85,8 +81,20 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	setField(&info, "missing_nodes", missing)
 	setField(&info, "fingerprint", fingerprint)
 	setUnixTime(&info, "since_unix_ms", lookup.clock, command.Instant(numberIn(info, "since_ms")))
+	lookup.addUnixTimes(&info, "holders", "waiters")
 	s.addOtherNames(ctx, viewer, key, &info)
 	return s.explainInfo(viewer, key, info)
+}
+
+// oldestGrant returns when the oldest hold began that has not ended, or 0 if there is none.
+func oldestGrant(holders []command.Reply) (since int64) {
+	for _, holder := range holders {
+		kept, _ := holder.Lookup("kept")
+		if began := numberIn(holder, "since_ms"); len(kept.Text) == 0 && (since == 0 || began < since) {
+			since = began
+		}
+	}
+	return since
 }
 
 // addOtherNames adds the other names of a multi-lock, unless its hold has ended.

@@ -29,6 +29,7 @@ const kindFree = "free"
 type topQuery struct {
 	viewer          *Account
 	by, kind, match string
+	glob            func(pattern, name string) bool
 	descending      bool
 	contended       bool
 	count           uint64
@@ -49,7 +50,7 @@ type topRow struct {
 
 // parseTop parses LOCK.TOP.
 func parseTop(r request) (Call, *command.Reply) {
-	q := &topQuery{viewer: r.who.Account, by: TopOrders[0], count: DefaultCount}
+	q := &topQuery{viewer: r.who.Account, by: TopOrders[0], count: DefaultCount, glob: fsm.Matches}
 	var cursor string
 	o := &options{command: "LOCK.TOP", left: r.argv[1:]}
 	for o.more() {
@@ -60,6 +61,8 @@ func parseTop(r request) (Call, *command.Reply) {
 			o.text("match", "a pattern", command.MaxPatternBytes, &q.match):
 		case o.flag("desc"):
 			q.descending = true
+		case o.flag("utf8"):
+			q.glob = fsm.MatchesUTF8
 		case o.flag("contended"):
 			q.contended = true
 		default:
@@ -120,7 +123,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		cursor = fmt.Sprintf("%d,%d:%s", last.first, last.second, last.name)
 	}
 	rows := make([]command.Reply, len(page.rows))
-	var lookup originLookup
+	lookup := originLookup{wantsClock: true}
 	for i := range page.rows {
 		rows[i] = page.rows[i].reply()
 		if subject, held := page.rows[i].subject(); held {
@@ -129,7 +132,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 	}
 	lookup.complete(ctx, s, q.viewer, read)
 	counts := s.node.Keyspaces()
-	return command.Map(
+	reply := command.Map(
 		text("cursor"), text(cursor),
 		text("now_ms"), command.Integer(int64(read.Now)),
 		text("total"), command.Integer(int64(page.total)),
@@ -138,6 +141,8 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		text("locks"), command.Array(rows...),
 		text("other_databases"), otherDatabases(func(i int) bool { return counts[i].Names > 0 }),
 	)
+	lookup.addUnixTimes(&reply, "locks")
+	return reply
 }
 
 // scanNames is inspection.Node.Scan with the grant times of Redis keys filled in. Scans run one at
@@ -210,7 +215,7 @@ func (q *topQuery) matches(name *fsm.NameSummary, conflicts int64) bool {
 	default:
 		return false
 	}
-	return (q.match == "" || fsm.Matches(q.match, name.Name)) &&
+	return (q.match == "" || q.glob(q.match, name.Name)) &&
 		(q.viewer.UsesAll() || q.viewer.Uses(name.Name))
 }
 
@@ -286,5 +291,6 @@ func (r *topRow) reply() command.Reply {
 		text("holders_total"), command.Integer(int64(holders)),
 		text("holder"), shown(holder),
 		text("session"), text(session),
+		text("owner"), text(r.Owner),
 	)
 }

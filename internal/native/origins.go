@@ -72,6 +72,18 @@ func (s *Service) addOrigin(
 	}
 }
 
+// addUnixTimes adds the Unix times of a reply's now_ms and of its rows' since_ms. Unlike cluster
+// time, their difference includes outages.
+func (l *originLookup) addUnixTimes(reply *command.Reply, lists ...string) {
+	setUnixTime(reply, "now_unix_ms", l.clock, command.Instant(numberIn(*reply, "now_ms")))
+	for _, list := range lists {
+		rows := rowsIn(*reply, list)
+		for i := range rows {
+			setUnixTime(&rows[i], "since_unix_ms", l.clock, command.Instant(numberIn(rows[i], "since_ms")))
+		}
+	}
+}
+
 // setUnixTime adds the Unix time of an instant to a map, if the clock can tell it.
 func setUnixTime(row *command.Reply, name string, clock inspection.Clock, at command.Instant) {
 	if len(clock) > 0 && at != 0 {
@@ -182,13 +194,14 @@ func sessionsWithOrigins(viewer *Account, op command.Op) Call {
 		if reply.IsError() {
 			return reply
 		}
-		var lookup originLookup
+		lookup := originLookup{wantsClock: len(rowsIn(reply, "holds")) > 0}
 		lookup.addNative(&reply)
 		sessions := rowsIn(reply, "sessions")
 		for i := range sessions {
 			lookup.addNative(&sessions[i])
 		}
 		lookup.complete(ctx, s, viewer, read)
+		lookup.addUnixTimes(&reply, "holds")
 		return reply
 	})}
 }

@@ -36,6 +36,7 @@ type recordedView struct {
 	Hold    string      `json:"hold,omitempty"`
 	Session string      `json:"session,omitempty"`
 	Client  string      `json:"client,omitempty"`
+	Owner   string      `json:"owner,omitempty"`
 	Value   string      `json:"value,omitempty"`
 	TTLMs   int64       `json:"ttl_ms,omitempty"`
 	Origin  *originView `json:"origin,omitempty"`
@@ -67,7 +68,7 @@ func viewOfRecorded(hold wire.Fields) recordedView {
 	return recordedView{
 		Token: tokenText(uint64(hold.Number("token"))), Hold: hold.Text("waiter"),
 		Session: hold.Text("session"), Client: hold.Text("client"), Value: hold.Text("value"),
-		TTLMs: hold.Number("ttl_ms"), Origin: originOf(hold.Map("origin")),
+		Owner: hold.Text("owner"), TTLMs: hold.Number("ttl_ms"), Origin: originOf(hold.Map("origin")),
 		BeganEarlier: hold.Number("began_earlier") != 0,
 		BeganAt:      moment(hold.Number("since_unix_ms")),
 		EndedAt:      moment(hold.Number("ended_unix_ms")),
@@ -80,7 +81,11 @@ func (h recordedView) key() [3]string { return [3]string{h.Token, h.Hold, h.Valu
 // String returns the best name of the holder, and its token.
 func (h recordedView) String() string {
 	origin := cmp.Or(h.Origin, &originView{})
-	name := cmp.Or(h.Client, origin.Name, origin.Address, h.Value)
+	label := ""
+	if h.Session == "" { // within a session, an owner is often a generated ID
+		label = h.Owner
+	}
+	name := cmp.Or(h.Client, label, origin.Name, origin.Address, h.Value)
 	if name == "" && h.Session != "" {
 		name = "session " + h.Session
 	}

@@ -39,6 +39,10 @@ var inspectionRoutes = []*route{
 				name: "contended", in: inQuery, kind: flag, option: "CONTENDED",
 				about: "only names with waiters or conflicts, including those that are free now",
 			},
+			{
+				name: "utf8", in: inQuery, kind: flag, option: "UTF8",
+				about: "let ? in the pattern match a character instead of a byte",
+			},
 			fMatch, fCursor, fCount,
 		},
 		answer: answer{status: http.StatusOK, shape: topShape, says: "a page of names"},
@@ -84,6 +88,10 @@ var (
 		about: "IDs of the members that did not report, so that data may be missing"}
 	pHeldSince = property{name: "since_ms", is: aNumber, about: "cluster time of the oldest " +
 		"grant; 0 if it is not held, or if it is a Redis key that is older than every member's records"}
+	pKnownSinceUnix = property{name: "since_unix_ms", is: aNumber, rare: true,
+		about: "since_ms in Unix time, if it is known"}
+	pKnownNowUnix = property{name: "now_unix_ms", is: aNumber, rare: true,
+		about: "now_ms in Unix time, if a row has since_unix_ms; their difference includes outages"}
 	pStateMemory = property{name: "state_memory_bytes", is: aNumber,
 		about: "estimated memory of the state"}
 	pEndUnix = property{name: "end_unix_ms", is: aNumber, about: "end of the period, in Unix time"}
@@ -104,17 +112,16 @@ var (
 		pOrigin,
 	}}
 	inspectedHolderShape = &shape{"InspectedHolder", "A holder with its client.",
-		join(holderShape.properties, []property{pOrigin})}
+		join(holderShape.properties, []property{pOrigin, pKnownSinceUnix})}
 	inspectedWaiterShape = &shape{"InspectedWaiter", "A waiter with its client.",
-		join(waiterShape.properties, []property{pOrigin})}
+		join(waiterShape.properties, []property{pOrigin, pKnownSinceUnix})}
 	inspectedShape = &shape{"InspectedLock", "A name with everything that is known about its " +
 		"holders. Its own origin is the client that created the Redis key.",
 		join(nameProperties, []property{
 			pHolders, pWaitsFor,
 			{name: "holders", is: objects, of: inspectedHolderShape, about: "native ones, at most 100"},
 			{name: "waiters", is: objects, of: inspectedWaiterShape, about: "at most 100, in order"},
-			pHeldSince,
-			{name: "since_unix_ms", is: aNumber, rare: true, about: "since_ms in Unix time, if it is known"},
+			pHeldSince, pKnownSinceUnix, pKnownNowUnix,
 			{name: "other_names", is: manyTexts, rare: true,
 				about: "the other names of a multi-lock that is held, as far as the user may see them"},
 			{name: "other_names_total", is: aNumber, rare: true, about: "number of all other names"},
@@ -137,10 +144,10 @@ var (
 		{name: "holders_total", is: aNumber, about: "native holders, or the size of a collection"},
 		{name: "holder", about: "the session's client name, or the value or first member of a Redis " +
 			"key; at most 256 bytes"},
-		pSession, pOrigin,
+		pSession, pOwner, pOrigin, pKnownSinceUnix,
 	}}
 	topShape = &shape{"TopLocks", "A page of names in a chosen order.", []property{
-		pCursor, pNow,
+		pCursor, pNow, pKnownNowUnix,
 		{name: "total", is: aNumber, about: "matching names on all pages"},
 		{name: "queued", is: aNumber, about: "waiters of all matching names"},
 		pMissingNodes,

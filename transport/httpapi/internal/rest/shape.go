@@ -127,9 +127,11 @@ var (
 	sessionShape     = &shape{"Session", "A session.", sessionProperties}
 	sessionListShape = &shape{"SessionList", "A page of sessions.", []property{pCursor, pPosition, pNow, {name: "sessions", is: objects, of: sessionShape, about: "sessions"}}}
 	sessionHoldShape = &shape{"SessionHold", "What a session holds.", []property{
-		pName, pMode, pToken, pWaiter, pOwner, pCount, pPermits, pSince, pDeadline, pMeta}}
+		pName, pMode, pToken, pWaiter, pOwner, pCount, pPermits, pSince, pDeadline, pMeta,
+		pKnownSinceUnix}}
 	sessionWaitShape = &shape{"SessionWait", "What a session waits for.", []property{pName, pMode, pWaiter, pOwner, pQueued, pDeadline}}
 	sessionInfoShape = &shape{"SessionInfo", "A session with what it holds and waits for.", join(sessionProperties, []property{
+		pKnownNowUnix,
 		{name: "holds", is: objects, of: sessionHoldShape, about: "at most 1000"},
 		{name: "waits", is: objects, of: sessionWaitShape, about: "at most 1000"}})}
 	killedShape = &shape{"SessionKilled", "A session that was killed.", []property{pSession, pAt, pNow}}

@@ -23,7 +23,7 @@ var (
 
 	recordedHoldShape = &shape{"RecordedHold", "A hold that is part of an overrun.", []property{
 		pToken, {name: "waiter", about: "ID of a native hold; empty for a Redis lock"},
-		pSession, pClient, pLockValue, pSince,
+		pSession, pClient, pOwner, pLockValue, pSince,
 		{name: "ended_ms", is: aNumber, about: "cluster time at which it ended; 0 if it has not"},
 		pLastTTL, pReason, pOrigin, pSinceUnix, pEndedUnix, pBeganEarlier, pUnchecked,
 	}}
@@ -47,7 +47,11 @@ var (
 		pMissingNodes,
 		{name: "overruns", is: objects, of: overrunShape, about: "newest first"},
 	}
+	endedReservationShape = &shape{"EndedReservation", "A forced unlock of a lock that was only " +
+		"reserved.", []property{{name: "at_unix_ms", is: aNumber, about: "its Unix time"}, pActor, pWhy}}
 	historyProperties = []property{
+		{name: "ended_reservations", is: objects, of: endedReservationShape,
+			about: "the newest ones, on every page"},
 		{name: "losses_known_since_unix_ms", is: aNumber, about: "Unix time since which all overruns " +
 			"are listed, and all holds that did not end normally"},
 		{name: "other_databases", is: manyTexts, about: "other databases with past holds of the name"},
