@@ -145,6 +145,19 @@ test('a session that is ending says so, and can be ended at once', async () => {
   assert.equal(await stateOf('hourly'), 'free');
 });
 
+test('an eviction that is refused is not repeated without its epoch', async () => {
+  await dev.cli('POOL.CREATE', 'refusing');
+  await dev.cli('POOL.JOIN', 'refusing', 'w', ...await open(dev.cli, 'w'));
+  await onPage(browser, `${dev.url}#/pools/refusing`, async (page) => {
+    await page.route('**/evict', (route) =>
+      route.fulfill({ status: 400, json: { message: 'It is invalid' } }), { times: 1 });
+    await press(page, 'Evict w');
+    await page.keyboard.type('stuck');
+    await press(page, 'Evict worker');
+    await page.getByRole('alert').getByText('It is invalid').waitFor();
+  });
+});
+
 test('an eviction spares a replacement that has joined since its dialog opened', async () => {
   await dev.cli('POOL.CREATE', 'jobs');
   await dev.cli('POOL.JOIN', 'jobs', 'w', ...await open(dev.cli, 'first'));

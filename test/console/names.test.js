@@ -109,6 +109,7 @@ const filters = [
   ['invoice', 'Invoice:Export'], ['p?id=7', 'https://x.test/p?id=7&q=1'],
   ['nightly*', 'billing:nightly-report'], ['übergröße', 'x:ÜBERGRÖßE'], ['СЧЕТ', 'расчет:1'],
   ['[a]\\', 'list[a]\\b'], ['Z'.repeat(10), `a${'z'.repeat(10)}`],
+  ['k?se', 'käse'], ['Ä?x', 'ä😀x'],
 ];
 
 test('a filter finds a part of a name in any case, on every page', async () => {
@@ -144,6 +145,7 @@ test('a filter as long as a pattern may be finds its name', async () => {
 
 test('a long filter finds its session if the list is incomplete', async () => {
   const names = [60, 64, 250].map((length) => `${length}:${'Cd'.repeat(length / 2)}`);
+  await open(dev.cli, 'größe');
   for (const name of names) {
     await open(dev.cli, name);
   }
@@ -155,17 +157,8 @@ test('a long filter finds its session if the list is incomplete', async () => {
       await page.getByRole('searchbox').fill(name);
       await page.getByRole('link', { name, exact: true }).waitFor();
     }
-  });
-});
-
-test('events are filtered at a node that refuses the text', async () => {
-  await hold('Older:Node', 'unwanted');
-  await visit('#/events', async (page) => {
-    await page.route(/v1\/events.*contains=/, (route) => route.fulfill({ status: 400, json: {} }));
-    await page.getByRole('link', { name: 'unwanted' }).waitFor();
-    await page.getByRole('searchbox').fill('node');
-    await page.getByRole('link', { name: 'unwanted' }).waitFor({ state: 'detached' });
-    await page.getByRole('link', { name: 'Older:Node' }).waitFor();
+    await page.getByRole('searchbox').fill('gr??e');
+    await page.getByRole('link', { name: 'größe', exact: true }).waitFor();
   });
 });
 

@@ -75,6 +75,35 @@ test('nothing of one user remains for the next', async () => {
   });
 });
 
+test("Back shows no address of another user's", () =>
+  visit('#/locks/secret%3Afirst', async (page) => {
+    const shown = async () => page.url() + await page.title() + await page.content();
+    const back = async () => {
+      await page.evaluate(() => new Promise((resolve) => {
+        addEventListener('hashchange', resolve, { once: true });
+        history.back();
+      }));
+    };
+    await signIn(page, 'ops', 'one');
+    for (const name of ['first', 'second', 'third', 'fourth']) {
+      await page.goto(`${cluster.url}#/locks/secret%3A${name}`);
+      await page.getByRole('heading', { name: `secret:${name}` }).waitFor();
+      await page.evaluate(() => location.assign(location.hash)); // as a link to itself does
+    }
+    await page.reload();
+    await signIn(page, 'ops', 'one');
+    await page.getByRole('heading', { name: 'secret:fourth' }).waitFor();
+    await back();
+    await page.getByRole('heading', { name: 'secret:third' }).waitFor();
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await back();
+    assert.doesNotMatch(await shown(), /secret/);
+    await signIn(page, 'billing', 'three');
+    await page.locator('#who').getByText('billing').waitFor();
+    await back();
+    assert.doesNotMatch(await shown(), /secret/);
+  }));
+
 test('a user with few commands sees its locks, its name and no alarm', async () => {
   await cluster.cli('LOCK.ACQUIRE', 'billing:run', ...await open(cluster.cli, 'worker'));
   await visit('', async (page) => {

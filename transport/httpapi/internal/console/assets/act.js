@@ -14,7 +14,7 @@ import { say } from './notices.js';
  * @property {Child | Child[]} [details] the clients and names that are affected
  * @property {string} text what that means for others
  * @property {string} button
- * @property {boolean} [reason] whether to ask for a reason, which is kept
+ * @property {'history' | 'events'} [reason] asks for a reason, and says where it is kept
  * @property {Choice} [now] a choice of doing it at once
  * @property {Choice} [override] a choice of skipping a safety check
  * @property {(given: {reason: string, now: boolean, override: boolean}) => Promise<string | Act>}
@@ -69,7 +69,7 @@ export function perform(first) {
     el('h2', { id: 'act-title' }, act.title),
     act.warning && el('p', { class: 'failure', role: 'alert' }, act.warning),
     act.details, el('p', {}, act.text),
-    act.reason && el('label', {}, 'Reason (recorded in the history)', reason),
+    act.reason && el('label', {}, `Reason (recorded in the ${act.reason})`, reason),
     checkbox('now', act.now), checkbox('override', act.override),
     failure, progress, el('div', { class: 'buttons' }, cancel, submit)));
   const setPending = (/** @type {boolean} */ value) => {

@@ -57,6 +57,12 @@ export const hasOwnConsole = (node, all) => node.http_address !== '' &&
     sharesName(node, all));
 
 const interval = 2000;
+/** Older data is marked while its refresh is pending. Nodes wait a second for a silent peer. */
+const maxAge = 4000;
+const tick = 1000;
+
+/** A request that has not timed out yet, although its response is late. */
+class Overdue extends Error {}
 
 /**
  * What is known of the cluster. It sends "change" after each look, and before that "signout" if
@@ -79,6 +85,10 @@ export class Cluster extends EventTarget {
 
   get silent() {
     return this.freshness.error instanceof Silence;
+  }
+
+  get overdue() {
+    return this.freshness.error instanceof Overdue;
   }
 
   /** Whether to offer an operator's actions. If the role is unknown, the node decides. */
@@ -126,10 +136,12 @@ export class Cluster extends EventTarget {
     const read = () => Promise.all(['status', 'v1/user', 'v1/nodes'].map((where) =>
       get(where, {}, signal, 5000)
         .catch((error) => (isForbidden(error) ? null : Promise.reject(error)))));
+    const timer = setInterval(() => this.#markIfOld(), tick);
     // A single timeout may be the fault of a busy browser or a laptop that has slept.
     const result = await read()
       .catch((error) => (error instanceof Silence && !this.silent ? read() : Promise.reject(error)))
       .then((responses) => ({ responses }), (error) => ({ error }));
+    clearInterval(timer);
     if (signal?.aborted || logins !== this.#logins) {
       return;
     }
@@ -142,6 +154,16 @@ export class Cluster extends EventTarget {
       this.freshness.fail(result.error);
     }
     this.dispatchEvent(new Event('change'));
+  }
+
+  #markIfOld() {
+    const { freshness } = this;
+    if (!freshness.failed && freshness.fetchedAt > 0 && Date.now() - freshness.fetchedAt > maxAge) {
+      freshness.fail(new Overdue('The node has not responded yet.'));
+    }
+    if (freshness.stale) { // the age has changed
+      this.dispatchEvent(new Event('change'));
+    }
   }
 
   /** @param {any[]} responses null for each that the user may not read */

@@ -10,12 +10,14 @@ import { repeat } from './repeat.js';
 /**
  * @typedef {object} Event a change, as /v1/events tells it
  * @property {string} position
- * @property {number} [at_unix_ms] nodes of release 0.13 do not report it
+ * @property {number} [at_unix_ms] missing if the node does not know the time of day
  * @property {string} type
  * @property {string} name
  * @property {string} token
  * @property {string} mode empty for Redis values
  * @property {string} session
+ * @property {string} waiter
+ * @property {string} owner
  * @property {string} holder
  * @property {string} reason
  * @property {string} actor
@@ -113,22 +115,11 @@ export class Feed extends EventTarget {
     return this.take(await this.ask(this.after));
   }
 
-  /**
-   * @param {string} after
-   * @returns {Promise<any>}
-   */
-  async ask(after) {
+  /** @param {string} after */
+  ask(after) {
     const { lost, contains } = this;
-    try {
-      return await get('v1/events',
-        { lost, ...(contains && { contains }), after, count: pageSize }, this.signal);
-    } catch (error) {
-      if (!contains || !(error instanceof Refusal && error.status === 400)) {
-        throw error;
-      }
-      this.contains = ''; // nodes of release 0.13 refuse it
-      return this.ask(after);
-    }
+    return get('v1/events',
+      { lost, ...(contains && { contains }), after, count: pageSize }, this.signal);
   }
 
   /** @param {{position: string, events: Event[]}} page */
@@ -172,9 +163,14 @@ export const eventWord = (event) => (isLoss(event) && event.type === 'ended'
   ? losses[event.reason] ?? 'Lost' : types[event.type] ?? plain(event.type));
 
 /**
- * The holder in an event. For a Redis collection, events contain only its type.
+ * The holder or waiter in an event. For a Redis collection, events contain only its type.
  * @param {Event} event
  */
-export const eventHolder = ({ holder, mode }) =>
-  (mode === '' && /^a (hash|z?set|list)$/.test(holder)
-    ? `Redis ${holder.slice(2)}` : plain(holder));
+export function eventHolder({ holder, mode, session, owner, waiter }) {
+  if (mode === '') {
+    return /^a (hash|z?set|list)$/.test(holder) ? `Redis ${holder.slice(2)}` : plain(holder);
+  }
+  // Events of a queue have no holder, and that of the others lacks an owner without a session.
+  return plain([session ? `session ${session}` : waiter && `lock ${waiter}`,
+    owner && `owner ${owner}`].filter(Boolean).join(' '));
+}

@@ -81,12 +81,12 @@ const saved = new Map();
 export function restoreFilters(filters) {
   const controls = /** @type {HTMLInputElement[]} */ (
     [...filters.querySelectorAll('input, select')]);
-  saved.get(history.state)?.forEach((values, i) => Object.assign(controls[i], values));
+  saved.get(history.state?.filters)?.forEach((values, i) => Object.assign(controls[i], values));
   const key = Math.random();
   const save = () => {
     saved.set(key, controls.map(({ value, checked }) => ({ value, checked })));
-    if (history.state !== key) {
-      history.replaceState(key, '');
+    if (history.state?.filters !== key) {
+      history.replaceState({ ...history.state, filters: key }, '');
     }
   };
   filters.addEventListener('input', save);

@@ -1,6 +1,6 @@
 // The past of a lock: its overruns, its timeline and its previous holders.
 
-import { now } from './clock.js';
+import { began, unixNow } from './clock.js';
 import { el } from './dom.js';
 import { count, plain, preciseDuration, reasonText, shortID, timeOfDay } from './format.js';
 import { note, section, table } from './table.js';
@@ -12,6 +12,7 @@ import { timeline } from './timeline.js';
 
 const barsShown = 12;
 const overrunsShown = 3;
+const minOutageMs = 2000; // less is an election or a correction of the clock
 
 /**
  * Past times come as Unix times, because the cluster's own time stops during an outage.
@@ -21,10 +22,17 @@ export const timeText = (unixMs) => timeOfDay(new Date(unixMs));
 
 /** @param {Hold} hold */
 export function holdName({ client, origin, value, session, waiter, owner }) {
-  const name = client || origin?.name || origin?.address || value ||
+  const name = client || origin?.name || (!session && owner) || origin?.address || value ||
     (session && `session ${session}`) || (waiter ? `hold ${waiter}` : 'Unknown client');
   return plain(owner && owner !== name ? `${name} (${owner})` : name);
 }
+
+/** @param {Hold} hold one that has ended */
+export const holdTime = (hold) => preciseDuration((hold.ended_unix_ms ?? 0) - began(hold));
+
+/** @param {Overrun} overrun */
+export const lateBy = ({ at_unix_ms: at, holder }) =>
+  preciseDuration(at - (holder.ended_unix_ms ?? at));
 
 /** @param {Hold} hold */
 const keyOf = ({ token, waiter, value }) => `${token} ${waiter || value}`;
@@ -51,8 +59,8 @@ const overrunOf = (hold, overruns) => overruns.find(({ holder }) => keyOf(holder
  * @returns {import('./timeline.js').Bar}
  */
 const barOf = (hold, overruns, end) => ({
-  label: holdName(hold), token: hold.token, since: hold.since_ms,
-  until: Math.min(hold.ended_ms || end, end), late: overrunOf(hold, overruns)?.at_ms,
+  label: holdName(hold), token: hold.token, since: began(hold),
+  until: Math.min(hold.ended_unix_ms || end, end), late: overrunOf(hold, overruns)?.at_unix_ms,
 });
 
 /**
@@ -60,16 +68,20 @@ const barOf = (hold, overruns, end) => ({
  * @param {Overrun} overrun
  */
 export function overrunCard(overrun) {
-  const { holder, successors, action, at_ms: at } = overrun;
-  const end = Math.min(at + (at - holder.since_ms) / 4, Math.max(now(), at));
+  const { holder, successors, action, at_unix_ms: at } = overrun;
+  const needed = at - began(holder);
+  const outage = needed - (overrun.at_ms - holder.since_ms);
+  const end = Math.min(at + needed / 4, Math.max(unixNow(), at));
   const did = action === 'delete' ? 'deleted its successor’s lock'
     : `tried to ${plain(action)} the lock`;
   return el('div', { class: 'overrun', 'data-key': keyOf(holder) },
-    el('p', { class: 'long-text' }, `At ${timeText(overrun.at_unix_ms)}, `,
-      el('strong', {}, holdName(holder)), ` ${did}, ${preciseDuration(overrun.late_ms)} after its `,
+    el('p', { class: 'long-text' }, `At ${timeText(at)}, `,
+      el('strong', {}, holdName(holder)), ` ${did}, ${lateBy(overrun)} after its `,
       `TTL${holder.ttl_ms ? ` of ${preciseDuration(holder.ttl_ms)}` : ''} had run out. Meanwhile `,
       successors.length > 0 ? el('strong', {}, successorText(overrun)) : 'no other client',
-      ' held it.'),
+      ' held it.',
+      outage >= minOutageMs && ` The holder needed ${preciseDuration(needed)}, which includes ` +
+        `${preciseDuration(outage)} in which the cluster was down and no TTL ran.`),
     timeline([holder, ...successors].map((hold) => barOf(hold, [overrun], end))));
 }
 
@@ -98,7 +110,7 @@ export function historySections(report, current) {
   const { history, overruns } = report;
   const ended = new Set(history.map(keyOf));
   const holds = [...current.filter((hold) => !ended.has(keyOf(hold))), ...history];
-  const end = Math.max(now(), report.now_ms);
+  const end = Math.max(unixNow(), report.now_unix_ms);
   const drawn = overruns.slice(0, 1).flatMap((one) => [one.holder, ...one.successors].map(keyOf));
   return [
     overruns.length > 0 && section('h3', 'Overruns',
@@ -108,6 +120,9 @@ export function historySections(report, current) {
       history.length > 0 && holds.some((hold) => !drawn.includes(keyOf(hold))) &&
         timeline(holds.slice(0, barsShown).map((hold) => barOf(hold, overruns, end))),
       history.length > 0 ? historyTable(history, overruns) : note('No previous holders.'),
+      ...(report.ended_reservations ?? []).map(({ at_unix_ms: at, actor, why }) =>
+        el('p', { class: 'long-text' },
+          `At ${timeText(at)}, ${plain(actor)} ended a reservation: “${plain(why)}”`)),
       report.cursor ? note('Older holds are not shown. ', el('code', {}, 'coordd history --since'),
         ' lists them.') : coverage(report)),
   ];
@@ -131,14 +146,13 @@ function historyTable(history, overruns) {
           el('span', { class: 'long-text' }, name,
             details.flatMap((text) => [' ', el('small', { class: 'name' }, text)])),
           timeText(hold.ended_unix_ms ?? 0), hold.token,
-          (hold.began_earlier ? '>\u00a0' : '') +
-            preciseDuration((hold.ended_ms ?? 0) - hold.since_ms),
+          (hold.began_earlier ? '>\u00a0' : '') + holdTime(hold),
           hold.ttl_ms ? preciseDuration(hold.ttl_ms)
             : hold.waiter || hold.began_earlier ? '–' : 'none',
           el('span', { class: 'long-text' }, reasonText(hold.reason ?? ''),
             hold.unchecked && ' with a plain DEL, which another task may have sent',
             hold.actor && ` by ${plain(hold.actor)}: “${plain(hold.why ?? '')}”`,
-            overrun && `; its holder was ${preciseDuration(overrun.late_ms)} late`),
+            overrun && `; its holder was ${lateBy(overrun)} late`),
         ],
       };
     }));

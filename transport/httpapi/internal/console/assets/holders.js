@@ -1,6 +1,6 @@
 // Labels for locks and the clients that hold them.
 
-import { now } from './clock.js';
+import { began, now, unixNow } from './clock.js';
 import { el } from './dom.js';
 import { count, duration, nameText, plain, shortID } from './format.js';
 
@@ -33,10 +33,13 @@ export const kindText = (kind, member = '') =>
 export const redissonFields = (info) =>
   info.members.filter(({ member }) => info.type === 'hash' && isRedissonField(member));
 
-/** @param {Pick<Party, 'client' | 'session' | 'owner' | 'waiter' | 'origin'>} party */
+/**
+ * Without a session, the owner is a label, which says more than an address that clients may share.
+ * @param {Pick<Party, 'client' | 'session' | 'owner' | 'waiter' | 'origin'>} party
+ */
 export function partyName({ client, session, owner, waiter, origin }) {
   const name = client || origin?.name ||
-    (session ? `session ${session}` : origin?.address ?? `hold ${waiter}`);
+    (session ? `session ${session}` : owner || origin?.address || `hold ${waiter}`);
   return plain(owner && owner !== name ? `${name} (${owner})` : name);
 }
 
@@ -51,13 +54,13 @@ export function holderText(row) {
   if (row.kind === 'list') {
     return plain(row.origin?.name || '–');
   }
-  const name = plain((row.session && row.holder) || row.origin?.name || row.holder ||
+  const name = plain((row.session ? row.holder : row.owner) || row.origin?.name || row.holder ||
     (row.session ? `Session ${row.session}` : 'Unnamed client'));
   return row.holders_total > 1 ? `${name} and ${count(row.holders_total - 1)} more` : name;
 }
 
-/** @param {number} since a replicated instant */
-export const elapsed = (since) => seconds(now() - since);
+/** @param {Parameters<typeof began>[0]} row */
+export const elapsed = (row) => seconds(unixNow() - began(row));
 
 /** @param {number} deadline a replicated instant, or 0 for none */
 export const remaining = (deadline) => (deadline ? seconds(deadline - now()) : 'never');
@@ -70,7 +73,7 @@ export function heldFor(row) {
   if (row.holders_total === 0) {
     return '–';
   }
-  return row.since_ms ? elapsed(row.since_ms) : 'unknown';
+  return row.since_ms ? elapsed(row) : 'unknown';
 }
 
 /** @param {string} name */

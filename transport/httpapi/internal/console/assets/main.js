@@ -2,6 +2,7 @@
 
 import { closeDialogs, discardResults } from './act.js';
 import { Cluster, hasOwnConsole } from './cluster.js';
+import { signedInAs } from './credentials.js';
 import { el, onAct, show } from './dom.js';
 import { forgetFilters } from './filters.js';
 import { plain } from './format.js';
@@ -59,10 +60,28 @@ function place() {
   };
 }
 
+function clearAddress() {
+  history.replaceState(null, '', '#/');
+  document.title = 'coordd';
+}
+
+/**
+ * Clears the address if another user has opened it. A page cannot delete entries of the browser's
+ * history, so each says whose it is.
+ */
+function claimAddress() {
+  const user = signedInAs();
+  if ((history.state?.user ?? user) !== user) {
+    clearAddress();
+  }
+  history.replaceState({ ...history.state, user }, '');
+}
+
 function navigate() {
   if (cluster.wantsUser) {
     return;
   }
+  claimAddress();
   const { name, chosen, query } = place();
   if (open?.name !== name || query.size > 0 && String(query) !== open.query) {
     open?.view.stop();
@@ -93,8 +112,7 @@ function forgetUser() {
   clearNotices();
   forgetFilters();
   forgetOrders();
-  history.replaceState(null, '', '#/');
-  document.title = 'coordd';
+  clearAddress();
 }
 
 function heed() {
@@ -132,6 +150,8 @@ function warning() {
 
 onAct(who, { leave: () => cluster.signOut() });
 part('skip').addEventListener('click', () => main.focus());
+// Unlike hashchange, this also follows a link to the current address, which resets its entry.
+addEventListener('popstate', claimAddress);
 addEventListener('hashchange', () => {
   closeDialogs();
   navigate();

@@ -4,7 +4,7 @@ import { el, svg } from './dom.js';
 import { preciseDuration } from './format.js';
 
 /**
- * @typedef {object} Bar times are replicated instants
+ * @typedef {object} Bar times are Unix times
  * @property {string} label
  * @property {string} token
  * @property {number} since

@@ -22,6 +22,8 @@
  * @property {number} holders_total
  * @property {string} holder
  * @property {string} session
+ * @property {string} owner
+ * @property {number} [since_unix_ms]
  * @property {Origin} [origin]
  */
 
@@ -43,7 +45,9 @@
  * @property {string} owner
  * @property {string} meta
  * @property {string} mode
+ * @property {string} [kept] why the lock stays reserved after this hold has ended, or empty
  * @property {number} since_ms
+ * @property {number} [since_unix_ms]
  * @property {number} deadline_ms
  * @property {number} queued
  * @property {Origin} [origin]
@@ -66,6 +70,7 @@
  * @property {number} now_ms
  * @property {number} since_ms
  * @property {number} deadline_ms
+ * @property {number} until_ms
  * @property {number} limit
  * @property {number} used
  * @property {number} queued
@@ -165,6 +170,7 @@
  * @typedef {object} Hold a past or current hold of a native or Redis lock
  * @property {string} token
  * @property {number} since_ms
+ * @property {number} [since_unix_ms]
  * @property {number} [ended_ms] 0 or missing while it lasts
  * @property {number} [ended_unix_ms]
  * @property {boolean} [began_earlier] than since_ms
@@ -203,6 +209,7 @@
  * @property {string} cursor empty unless there are older rows
  * @property {string[]} missing_nodes
  * @property {Overrun[]} overruns
+ * @property {{at_unix_ms: number, actor: string, why: string}[]} [ended_reservations] of a lock
  */
 
 /**
@@ -222,7 +229,8 @@
  * @property {number} ttl_ms
  * @property {number} ttl_used_percent
  * @property {number} without_ttl
- * @property {{name: string, database: number, since_ms: number}} [oldest_without_ttl]
+ * @property {{name: string, database: number, since_ms: number, since_unix_ms: number}}
+ *   [oldest_without_ttl]
  */
 
 export {};

@@ -31,6 +31,9 @@ export function verdict(cluster) {
  */
 function availability(cluster) {
   const { status, nodes } = cluster;
+  if (cluster.overdue) {
+    return { level: 'warn', title: 'Waiting for this node', text: cluster.freshness.text };
+  }
   if (cluster.freshness.failed) {
     return {
       level: 'bad',

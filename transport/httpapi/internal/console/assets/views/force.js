@@ -11,6 +11,27 @@ import { ambiguityNote } from '../names.js';
 /** @typedef {import('../types.js').Lock} Lock */
 
 /**
+ * Whether there is a hold or a reservation to end. A lock that only has a queue has neither.
+ * @param {Lock} info
+ */
+export const canForce = (info) => info.mode === 'redis' || info.holders_total > 0;
+
+/**
+ * The native holds that a forced unlock concerns.
+ * @param {Lock} info
+ * @param {string} [waiter]
+ */
+const chosen = (info, waiter) =>
+  info.holders.filter((holder) => !waiter || holder.waiter === waiter);
+
+/**
+ * @param {Lock} info
+ * @param {string} [waiter]
+ */
+const onlyReserved = (info, waiter) =>
+  (waiter ? chosen(info, waiter).some(({ kept }) => kept) : info.state === 'reserved');
+
+/**
  * @param {string} name
  * @param {Lock} info the lock as the operator sees it
  * @param {string} [waiter] ends only this hold
@@ -31,8 +52,8 @@ function unlockAct(name, info, waiter, changed) {
     warning: changed ? 'The lock has changed since you looked, so it was not unlocked. ' +
       'Check who holds it now.' : undefined,
     details: [ambiguityNote(name), listHolders(info, waiter), otherNames(info)],
-    ...describeEffect(info),
-    reason: true,
+    ...describeEffect(info, waiter),
+    reason: 'history',
     override: !changed ? undefined : {
       label: 'Unlock regardless of who holds it.',
       text: 'This is needed if a library changes the value with each renewal. ' +
@@ -52,8 +73,8 @@ function unlockAct(name, info, waiter, changed) {
         if (!current) {
           throw error;
         }
-        return current.state === 'free' ? `${shortName(name)} is already free.`
-          : unlockAct(name, current, undefined, true);
+        return canForce(current) ? unlockAct(name, current, undefined, true)
+          : `${shortName(name)} is already free.`;
       }
     },
   };
@@ -77,9 +98,10 @@ async function inspectAfterMismatch(name, seen, error) {
 
 /**
  * @param {Lock} info
+ * @param {string} [waiter]
  * @returns {Pick<Act, 'text' | 'now'>}
  */
-function describeEffect(info) {
+function describeEffect(info, waiter) {
   if (info.mode === 'redis') {
     return {
       text: 'The holder of a Redis key cannot be told to stop. Stop it first if you can.',
@@ -92,7 +114,7 @@ function describeEffect(info) {
   }
   const risk = 'Two clients may then work at the same time, so only fencing tokens protect your ' +
     'data.';
-  if (info.state === 'reserved') {
+  if (onlyReserved(info, waiter)) {
     return {
       text: 'The hold has ended, but the lock is still reserved.',
       now: { label: 'End the reservation now.', text: risk, required: true },
@@ -110,31 +132,26 @@ function describeEffect(info) {
  * @param {string} [waiter]
  */
 function listHolders(info, waiter) {
-  const lines = info.mode === 'redis' ? describeKeyHolders(info) : info.holders
-    .filter((holder) => !waiter || holder.waiter === waiter)
-    .map((holder) => `${partyName(holder)}, acquired ${elapsed(holder.since_ms)} ago`);
+  const lines = info.mode === 'redis' ? describeKeyHolders(info) : chosen(info, waiter)
+    .map((holder) =>
+      `${partyName(holder)}, acquired ${elapsed(holder)} ago${holder.kept ? ', ended' : ''}`);
   const omitted = waiter || info.type === 'list' ? 0
     : info.holders_total - info.holders.length + info.members_total - info.members.length;
   return lines.length > 0 && el('div', {},
-    el('strong', {}, info.state === 'reserved' ? 'Last held by' : 'Held by'),
+    el('strong', {}, onlyReserved(info, waiter) ? 'Last held by' : 'Held by'),
     el('ul', { 'aria-label': 'Holders', tabindex: 0 }, lines.map((line) => el('li', {}, line)),
       omitted > 0 && el('li', {}, `and ${count(omitted)} more`)));
 }
 
-/** @param {Lock} info */
-const isMultiLock = (info) =>
-  info.other_names_total !== 0 && info.holders.some(({ mode }) => mode === 'multi');
-
 /**
- * Lists the names that end together with this one. Nodes of release 0.13 do not report them.
+ * Lists the names that end together with this one.
  * @param {Lock} info
  */
 export function otherNames(info) {
   const { other_names: names = [], other_names_total: total = 0 } = info;
-  return isMultiLock(info) && el('div', { class: 'other-names' },
-    el('strong', {}, 'This is a multi-lock. A forced unlock also ends its other names',
-      total > 0 ? ':' : '.'),
-    total > 0 && el('ul', { 'aria-label': 'Other names', tabindex: 0 },
+  return total > 0 && el('div', { class: 'other-names' },
+    el('strong', {}, 'This is a multi-lock. A forced unlock also ends its other names:'),
+    el('ul', { 'aria-label': 'Other names', tabindex: 0 },
       names.map((name) => el('li', { class: 'name' }, nameText(name))),
       total > names.length &&
         el('li', {}, `${counted(total - names.length, 'name')} that your user may not see`)));
@@ -143,7 +160,7 @@ export function otherNames(info) {
 /** @param {Lock} info */
 function describeOthersEnded(info) {
   const { other_names: [first] = [], other_names_total: total = 0 } = info;
-  if (!isMultiLock(info)) {
+  if (total === 0) {
     return '';
   }
   return first === undefined ? ' The other names of its multi-lock ended too.'

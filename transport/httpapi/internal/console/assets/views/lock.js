@@ -4,7 +4,7 @@ import { get, path } from '../api.js';
 import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { count, counted, databases, nameText, plain } from '../format.js';
-import { historySections, timeText } from '../history.js';
+import { historySections, holdTime, timeText } from '../history.js';
 import {
   elapsed, kindText, lockLink, originCells, originFacts, partyName, redissonFields, remaining,
   unknownOrigin,
@@ -12,7 +12,7 @@ import {
 import { ambiguityNote, isAmbiguous } from '../names.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
-import { forceUnlock, otherNames } from './force.js';
+import { canForce, forceUnlock, otherNames } from './force.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Lock} Lock */
@@ -29,7 +29,7 @@ export function lock(cluster, name, into, signal) {
     const [info, history] = await Promise.all([
       get(path`locks/${name}/inspect`, {}, signal), get(path`locks/${name}/history`, {}, signal),
     ]);
-    heard(info.now_ms);
+    heard(info.now_unix_ms ? info : history);
     return { info, history };
   };
   /** @type {Lock} */
@@ -53,20 +53,19 @@ export function lock(cluster, name, into, signal) {
  * @param {Parameters<typeof historySections>[0]} history
  */
 function page(cluster, name, info, history) {
-  const free = info.state === 'free';
   return [
     el('h2', { class: 'name' }, nameText(name)),
     el('p', { class: 'lead' }, summary(name, info)),
     ambiguityNote(name),
     otherNames(info),
-    !free && el('p', { 'data-key': 'force' }, el('button',
+    canForce(info) && el('p', { 'data-key': 'force' }, el('button',
       { type: 'button', class: 'danger', 'data-act': 'force', disabled: !cluster.operator },
       'Force unlock…'),
     !cluster.operator && el('small', {}, ' Only operators can do this.')),
     info.state === 'held' && facts(factsOf(info)),
     info.mode === 'redis' && keyClient(info),
     info.members.length > 0 && members(info),
-    info.holders.length > 0 && holders(cluster, info),
+    info.holders.length > 0 && holders(cluster, info, history.history),
     info.waiters.length > 0 && waiters(info),
     ...historySections(history, currentHolds(info)),
   ];
@@ -96,17 +95,24 @@ function summary(name, info) {
       `, which a multi-lock needs too.${queue}`);
   }
   if (info.state === 'reserved') {
-    return `Reserved: ${reservations[info.reserved] ?? plain(info.reserved)}.${queue}`;
+    const rest = info.until_ms ? ` for up to ${remaining(info.until_ms)}` : '';
+    return `Reserved${rest}: ${reservations[info.reserved] ?? plain(info.reserved)}.${queue}`;
   }
-  const age = info.since_ms ? ` for ${elapsed(info.since_ms)}` : '';
-  return `Held by ${heldBy(info)}${age}.${queue}`;
+  const age = info.since_ms ? ` for ${elapsed(info)}` : '';
+  const ended = info.holders.filter(({ kept }) => kept).length;
+  const reserved = ended > 0
+    ? ` ${counted(ended, 'ended hold is', 'ended holds are')} still reserved.` : '';
+  return `Held by ${heldBy(info, info.holders_total - ended)}${age}.${reserved}${queue}`;
 }
 
-/** @param {Lock} info */
-function heldBy(info) {
+/**
+ * @param {Lock} info
+ * @param {number} total of the native holds that have not ended
+ */
+function heldBy(info, total) {
   if (info.mode !== 'redis') {
-    return info.holders_total === 1 ? partyName(info.holders[0])
-      : counted(info.holders_total, 'holder');
+    const first = info.holders.find(({ kept }) => !kept);
+    return total === 1 && first ? partyName(first) : counted(total, 'holder');
   }
   const fields = redissonFields(info);
   if (fields.length > 1) {
@@ -162,18 +168,26 @@ const omitted = (n) => n > 0 && note(`${count(n)} more not shown.`);
 /**
  * @param {Cluster} cluster
  * @param {Lock} info
+ * @param {import('../types.js').Hold[]} history
  */
-function holders(cluster, info) {
+function holders(cluster, info, history) {
   const several = info.holders_total > 1;
+  const heldFor = (/** @type {Party} */ holder) => {
+    const past = history.find(({ waiter }) => waiter === holder.waiter);
+    return past ? holdTime(past) : holder.kept ? '–' : elapsed(holder);
+  };
   return section('h3', several ? 'Holders' : 'Holder',
     table('Holders', ['Client', 'User', 'Address', 'Held for', 'Metadata', ''],
       info.holders.map((holder) => ({
         key: holder.waiter,
+        class: holder.kept ? 'warn' : '',
         cells: [
-          partyLink(holder), ...originCells(holder.origin), elapsed(holder.since_ms),
-          plain(holder.meta),
+          [partyLink(holder), holder.kept && el('small', { class: 'ended' },
+            ` Ended, reserved for up to ${remaining(holder.deadline_ms)}`)],
+          ...originCells(holder.origin), heldFor(holder), plain(holder.meta),
           several && cluster.operator && el('button',
-            { type: 'button', 'data-act': 'force', 'data-waiter': holder.waiter }, 'End hold…'),
+            { type: 'button', 'data-act': 'force', 'data-waiter': holder.waiter },
+            holder.kept ? 'End reservation…' : 'End hold…'),
         ],
       }))),
     omitted(info.holders_total - info.holders.length),
@@ -191,7 +205,7 @@ function waiters(info) {
       info.waiters.map((waiter) => ({
         key: waiter.waiter,
         cells: [partyLink(waiter), count(waiter.queued), ...originCells(waiter.origin),
-          elapsed(waiter.since_ms), remaining(waiter.deadline_ms)],
+          elapsed(waiter), remaining(waiter.deadline_ms)],
       }))),
     omitted(info.queued - info.waiters.length));
 }
@@ -202,9 +216,10 @@ function waiters(info) {
  */
 function currentHolds(info) {
   if (info.mode !== 'redis') {
-    return info.holders.map((holder) => ({ token: info.token, ...holder }));
+    return info.holders.filter(({ kept }) => !kept)
+      .map((holder) => ({ token: info.token, ...holder }));
   }
-  const { token, since_ms: since, origin } = info;
+  const { token, since_ms, since_unix_ms, origin } = info;
   const value = info.value || redissonFields(info)[0]?.member;
-  return since ? [{ token, since_ms: since, value, origin }] : [];
+  return since_ms ? [{ token, since_ms, since_unix_ms, value, origin }] : [];
 }

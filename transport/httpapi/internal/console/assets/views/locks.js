@@ -39,7 +39,7 @@ const kinds = {
  */
 export async function top(query, signal) {
   const page = await get('v1/top', query, signal);
-  heard(page.now_ms);
+  heard(page);
   return page;
 }
 
@@ -72,7 +72,7 @@ export function locks(cluster, query) {
       const page = await top({
         by, desc: order.descending !== reversed, contended: contended.checked, cursor,
         count: pageSize, ...(search && { match: pattern(search, maxPatternBytes) }),
-        ...(kind.value && { kind: kind.value }),
+        ...(search.includes('?') && { utf8: true }), ...(kind.value && { kind: kind.value }),
       }, signal);
       elsewhere.textContent = omitted(page);
       return { cursor, rows: page.locks, next: page.cursor, total: page.total };

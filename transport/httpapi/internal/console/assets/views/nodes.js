@@ -111,7 +111,6 @@ const problems = [
   [/no route|unreachable/, 'Its host is unreachable.'],
   [/within|timeout|deadline/, 'Timed out.'],
   [/tls:|x509|certificate/i, 'TLS handshake failed.'],
-  [/older build/, 'It runs an older version.'],
 ];
 
 /** @param {string} problem an error message, which is too long for a table */

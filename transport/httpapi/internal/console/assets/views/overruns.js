@@ -4,7 +4,7 @@ import { get } from '../api.js';
 import { heard } from '../clock.js';
 import { el, onAct, show } from '../dom.js';
 import { count, counted, plain, preciseDuration, shortName } from '../format.js';
-import { coverage, holdName, overrunCard, successorText, timeText } from '../history.js';
+import { coverage, holdName, lateBy, overrunCard, successorText, timeText } from '../history.js';
 import { elapsed, lockLink } from '../holders.js';
 import { Polled } from '../polled.js';
 import { note, section, sorted, table } from '../table.js';
@@ -29,7 +29,7 @@ const requests = { release: 'Release', renew: 'Renewal', delete: 'Plain DEL' };
 export async function loadOverruns(most, signal, periodMs = 0) {
   const asked = periodMs && Date.now() - periodMs;
   const report = await get('v1/overruns', { count: most, since_unix_ms: asked }, signal);
-  heard(report.now_ms);
+  heard(report);
   return { ...report, asked };
 }
 
@@ -112,7 +112,8 @@ function page(report, chosen) {
           ? el('button', { type: 'button', 'data-act': 'more' }, 'Show more')
           : el('span', {}, el('code', {}, 'coordd overruns --count 0'), ' lists all.')))),
     report.classes.length > 0 && section('h2', 'Classes of locks', classTable(report),
-      note('TTL used is the most of its TTL that a holder needed before it renewed or released.')),
+      note('TTL used is the most of its TTL that a holder needed before it renewed or released. ',
+        'Like a TTL, the times in this table omit outages of the cluster.')),
     coverage(report, report.asked),
   ];
 }
@@ -125,7 +126,7 @@ const overrunTable = (list) => table('Recent overruns',
     class: one.successors_total > 0 ? 'bad' : 'warn',
     cells: [nameOf(one), timeText(one.at_unix_ms),
       el('span', { class: 'long-text' }, holdName(one.holder)),
-      one.holder.ttl_ms ? preciseDuration(one.holder.ttl_ms) : '–', preciseDuration(one.late_ms),
+      one.holder.ttl_ms ? preciseDuration(one.holder.ttl_ms) : '–', lateBy(one),
       requests[one.action] ?? plain(one.action),
       el('span', { class: 'long-text' }, successorText(one) || 'No other client'),
       el('button', { type: 'button', 'data-act': 'choose', 'data-overrun': keyOf(one) },
@@ -148,7 +149,7 @@ const classTable = ({ classes, asked, known_since_unix_ms: since }) => table('Cl
         [el('strong', { class: 'name' }, plain(one.class)),
           el('span', { class: 'long-text advice' }, one.advice,
             one.last_cause_unix_ms && ` This last happened at ${timeText(one.last_cause_unix_ms)}.`,
-            oldest && [' ', nameOf(oldest), ` has had no TTL for ${elapsed(oldest.since_ms)}.`],
+            oldest && [' ', nameOf(oldest), ` has had no TTL for ${elapsed(oldest)}.`],
             one.known_since_unix_ms > Math.max(since, asked) &&
               ` The number of holds is complete only since ${timeText(one.known_since_unix_ms)}.`)],
         count(one.overruns), count(one.holds), count(one.expired), count(one.deleted),

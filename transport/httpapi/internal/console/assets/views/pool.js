@@ -1,6 +1,6 @@
 // One pool: each worker's share, the partitions that are moving, and the owner of a key.
 
-import { explain, get, path, post, Refusal } from '../api.js';
+import { explain, get, path, post } from '../api.js';
 import { perform } from '../act.js';
 import { bar } from '../chart.js';
 import { heard } from '../clock.js';
@@ -31,7 +31,7 @@ export function pool(cluster, name, into, signal) {
   const load = async () => {
     /** @type {Pool} */
     const info = await get(path`pools/${name}`, {}, signal);
-    heard(info.now_ms);
+    heard(info);
     /** @type {{changes?: Partition[] | null}} */
     const { changes } = info.draining > 0 ? await get(path`pools/${name}/table`, {}, signal) : {};
     return { info, draining: (changes ?? []).filter(({ state }) => state === 'draining') };
@@ -89,7 +89,7 @@ function workers(cluster, info, filter) {
         worker.address && el('small', {}, ` ${plain(worker.address)}`)],
       plain(worker.zone || '–'), share(worker, info.partitions, scale), count(worker.target),
       ...(loads ? [worker.load === undefined ? '–' : rate(worker.load)] : []),
-      stateOf(worker), elapsed(worker.since_ms),
+      stateOf(worker), elapsed(worker),
       cluster.operator && el('button', {
         type: 'button', 'data-act': 'evict', 'data-worker': worker.worker,
         'data-epoch': worker.epoch, 'data-state': worker.state,
@@ -106,7 +106,8 @@ function workers(cluster, info, filter) {
       rows),
     rows.length > 0 && el('p', { class: 'legend' }, el('span', { class: 'key owned' }, 'Owned'),
       el('span', { class: 'key warn' }, 'Handing over'),
-      el('span', { class: 'key target' }, 'Target')));
+      el('span', { class: 'key target' }, 'Target'),
+      el('span', {}, '“Member for” omits outages of the cluster.')));
 }
 
 /**
@@ -210,18 +211,14 @@ function evict(name, { worker, epoch, state }) {
     details: ambiguityNote(name),
     text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
       : 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
-    reason: true,
+    reason: 'events',
     now: offline ? undefined : {
       label: 'Do not wait for the worker to drain.',
       text: 'It may still be working, so only fencing tokens protect your data.',
     },
     button: 'Evict worker',
     run: async ({ reason, now }) => {
-      const [where, body] = [path`pools/${name}/evict`, { worker, reason, now }];
-      // Nodes of release 0.13 refuse the epoch.
-      const answer = await post(where, { ...body, epoch }).catch((error) =>
-        (error instanceof Refusal && error.status === 400 ? post(where, body)
-          : Promise.reject(error)));
+      const answer = await post(path`pools/${name}/evict`, { worker, epoch, reason, now });
       return `Evicting ${shortName(worker)}, which had ${counted(answer.partitions, 'partition')}.`;
     },
   });

@@ -40,7 +40,7 @@ export function session(cluster, id, into, signal) {
   const load = async () => {
     try {
       const info = await get(path`sessions/${id}`, { origins: true }, signal);
-      heard(info.now_ms);
+      heard(info);
       return { info, pools: (await memberships(signal)).filter((one) => one.session === id) };
     } catch (error) {
       if (error instanceof Refusal && error.code === 'no_session') {
@@ -115,7 +115,7 @@ function held(info) {
     info.holds.map((/** @type {any} */ hold) => ({
       key: `${hold.waiter} ${hold.name}`,
       values: [hold.name, -hold.since_ms],
-      cells: [lockLink(hold.name), elapsed(hold.since_ms), hold.token, plain(hold.owner)],
+      cells: [lockLink(hold.name), elapsed(hold), hold.token, plain(hold.owner)],
     })));
 }
 
@@ -135,7 +135,7 @@ function end(info, pools) {
       : 'The session cannot be renewed, and its waits end. It keeps its locks and partitions ' +
         `until it expires, which takes up to ${duration(info.ttl_ms)} and gives its client time ` +
         'to stop.',
-    reason: true,
+    reason: 'history',
     now: {
       label: 'Release its locks and partitions immediately.',
       text: 'Its client may still be working, so only fencing tokens protect your data.',

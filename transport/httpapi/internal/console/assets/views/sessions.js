@@ -70,12 +70,13 @@ export function sessions(cluster) {
 async function load(search, order, cursor, signal) {
   let { rows, complete } = await read({}, signal);
   if (search !== '' && !complete) {
-    ({ rows, complete } = await read({ match: pattern(search, maxPatternBytes) }, signal));
-  } else {
-    const matches = matcher(search);
-    rows = rows.filter((row) =>
-      columns.slice(0, 4).some(({ value }) => matches(String(value(row)))));
+    // For the node, ? is one byte, and a character may have more.
+    const match = pattern(search.replaceAll('?', '?*'), maxPatternBytes);
+    ({ rows, complete } = await read({ match }, signal));
   }
+  const matches = matcher(search);
+  rows = rows.filter((row) =>
+    columns.slice(0, 4).some(({ value }) => matches(String(value(row)))));
   const workers = Map.groupBy(await memberships(signal), (worker) => worker.session);
   for (const row of rows) {
     row.partitions = workers.get(row.session)?.reduce((sum, { owned }) => sum + owned, 0);
@@ -96,7 +97,7 @@ async function read(filter, signal) {
   for (let i = 0; i === 0 || cursor !== '' && i < maxPages; i++) {
     const page = await get('v1/sessions',
       { ...filter, count: pageSize, cursor, origins: true }, signal);
-    heard(page.now_ms);
+    heard(page);
     rows.push(...page.sessions);
     ({ cursor } = page);
   }
