@@ -321,6 +321,18 @@ def test_finished_holds_leave_no_renewals_in_memory(node: FakeNode) -> None:
         assert len(locker._engine().loop._timers) < 200
 
 
+@pytest.mark.parametrize("seconds", [0, 1.1])
+def test_finished_task_leaves_no_timer(node: FakeNode, seconds: float) -> None:
+    async def run() -> None:
+        locker = coordd.asyncio.Locker(node.address)
+        async with locker.lock("a", wait=600):
+            await asyncio.sleep(seconds)
+        await locker.holder("a")
+        assert all(timer.cancelled() for timer in asyncio.get_running_loop()._scheduled)
+
+    asyncio.run(run())
+
+
 def test_asyncio_turns_only_its_own_cancellation_into_a_loss(
     node: FakeNode, suspend: Suspend
 ) -> None:

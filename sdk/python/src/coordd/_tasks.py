@@ -8,17 +8,23 @@ from collections.abc import Callable
 
 from . import _time
 from ._block import Block, State
+from ._call import RELEASE_SECONDS
 from ._events import log
 
 _MIN_DELAY = 0.001  # an event loop may round a shorter one to zero
+_SHORT_HOLD_SECONDS = 1.0
 
 
 class TaskSleeper:
     """Lets a task sleep until the engine wakes it."""
 
+    _keeps_timer = False  # from one sleep to the next
+
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._future: asyncio.Future[None] | None = None
+        self._timer: asyncio.TimerHandle | None = None
+        self._due = math.inf  # of the timer, on the event loop's clock
 
     def wake(self) -> None:
         loop = self._loop
@@ -26,23 +32,37 @@ class TaskSleeper:
 
     async def sleep(self, condition: Callable[[], bool], seconds: float) -> bool:
         """Returns True once the condition holds, or False after the time."""
-        self._loop = asyncio.get_running_loop()  # a block may end on another loop than it began on
+        if (loop := asyncio.get_running_loop()) is not self._loop:  # a block may change its loop
+            self._stop_timer()
+            self._loop = loop
         until = _time.now() + seconds
-        while not condition():
-            if (left := until - _time.now()) <= 0:
-                return False
-            self._future = self._loop.create_future()
-            timer = self._wake_after(left) if left < math.inf else None
-            try:
+        try:
+            while not condition():
+                if (left := until - _time.now()) <= 0:
+                    return False
+                self._future = loop.create_future()
+                self._wake_within(left)
                 await self._future
-            finally:
-                self._future = None
-                if timer:
-                    timer.cancel()
-        return True
+            return True
+        finally:
+            self._future = None
+            if not self._keeps_timer:
+                self._stop_timer()
 
-    def _wake_after(self, seconds: float) -> asyncio.TimerHandle:
-        return self._loop.call_later(max(seconds, _MIN_DELAY), self._on_change)
+    def _stop_timer(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        self._timer, self._due = None, math.inf
+
+    def _wake_within(self, seconds: float) -> None:
+        """Keeps a timer that is due earlier, because a new one costs more than an early wakeup."""
+        if (due := self._loop.time() + max(seconds, _MIN_DELAY)) < self._due:
+            self._stop_timer()
+            self._timer, self._due = self._loop.call_at(due, self._on_timer), due
+
+    def _on_timer(self) -> None:
+        self._timer, self._due = None, math.inf
+        self._on_change()
 
     def _on_change(self) -> None:
         if self._future and not self._future.done():
@@ -56,29 +76,39 @@ class Watcher(TaskSleeper):
     never close an abandoned generator.
     """
 
+    _keeps_timer = True
+
     def __init__(self, task: asyncio.Task[object]) -> None:
         super().__init__()
         self._task = weakref.ref(task)
         self._block: Block | None = None  # while the block runs
-        self._deadline: asyncio.TimerHandle | None = None  # in case the engine is stalled
         self._has_cancelled = False
         self._earlier_cancels = task.cancelling()
+        self._wake_within(_SHORT_HOLD_SECONDS)  # one timer then serves all steps of a short hold
 
     def watch(self, block: Block) -> None:
-        self._block, self._deadline = block, self._wake_after(block.safe_seconds())
+        self._block = block
+        self._wake_within(block.safe_seconds())  # in case the engine is stalled
         if task := self._task():
             task.add_done_callback(self._on_task_done)
 
     def stop_watching(self) -> bool:
         """Returns whether only a loss has cancelled the task. A repetition returns False."""
         has_cancelled, self._has_cancelled, self._block = self._has_cancelled, False, None
-        if self._deadline:
-            self._deadline.cancel()
-            self._deadline = None
         if not (task := self._task()):
             return False
         task.remove_done_callback(self._on_task_done)
         return has_cancelled and task.uncancel() <= self._earlier_cancels
+
+    async def wait_for_end(
+        self, has_ended: Callable[[], bool], error: BaseException | None
+    ) -> None:
+        """Is the last step of a statement that ends with this error."""
+        try:
+            if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
+                await self.sleep(has_ended, RELEASE_SECONDS)
+        finally:
+            self._stop_timer()
 
     def _on_change(self) -> None:
         super()._on_change()
@@ -88,9 +118,8 @@ class Watcher(TaskSleeper):
         if block.loss():
             task = self._task()
             self._has_cancelled = task is not None and task.cancel()
-        elif self._deadline:
-            self._deadline.cancel()
-            self._deadline = self._wake_after(block.safe_seconds())
+        else:
+            self._wake_within(block.safe_seconds())
 
     def _on_task_done(self, _: object) -> None:
         if self._block and self._block.state is State.RUNNING:

@@ -17,7 +17,6 @@ from types import TracebackType
 from typing import Any
 
 from . import _held
-from ._call import RELEASE_SECONDS
 from ._claim import Claim, check_name, lock_claim, permit_claim
 from ._locker import CLOSE_POLL_SECONDS, BaseLocker
 from ._once import Body, Once, Outcome
@@ -153,8 +152,7 @@ class _AsyncWith(Statement):
             return Held(acquire.block, self)
         except BaseException as error:
             self._end()
-            if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
-                await watcher.sleep(acquire.has_ended, RELEASE_SECONDS)
+            await watcher.wait_for_end(acquire.has_ended, error)
             raise
 
     # Type checkers must not assume that every exception may end here.
@@ -166,7 +164,6 @@ class _AsyncWith(Statement):
         finally:
             self._end()
         is_ours = self.watcher.stop_watching() and isinstance(error, asyncio.CancelledError)
-        if not isinstance(error, GeneratorExit):
-            await self.watcher.sleep(self._acquire.has_ended, RELEASE_SECONDS)
+        await self.watcher.wait_for_end(self._acquire.has_ended, error)
         report(loss, None if is_ours else error)
         return is_ours
