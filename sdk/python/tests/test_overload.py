@@ -5,6 +5,7 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import pytest
 from conftest import FakeNode, Suspend, stalled
@@ -14,6 +15,7 @@ from coordd import Unavailable, _time
 from coordd._backlog import ACQUIRES, CLOSES, OPENS, READS, RENEWALS, Queue
 from coordd._engine import Engine
 from coordd._errors import NodeError
+from coordd._loop import MAX_PER_ROUND, Timer
 from coordd._pipeline import Pipeline
 
 BATCH = 128
@@ -146,6 +148,17 @@ def test_dropped_requests_use_no_share_and_fail_in_portions(engine: Engine) -> N
     for dropped in [*range(BATCH, 999, BATCH), 999]:
         driver.pipeline.flush()
         assert sum(request.is_dropped for request in late) == dropped
+
+
+@pytest.mark.parametrize("is_timer", [False, True])
+def test_burst_is_spread_over_rounds_of_the_loop(engine: Engine, is_timer: bool) -> None:
+    loop, done, count = engine.loop, [], 2 * MAX_PER_ROUND + 1
+    for number in range(count):
+        call = partial(done.append, number)
+        Timer(loop, call).set(0) if is_timer else loop.post(call)
+    for expected in MAX_PER_ROUND, 2 * MAX_PER_ROUND, count:
+        loop.dispatch(*loop.wait())
+        assert done == list(range(expected))
 
 
 def test_overload_is_blamed_only_while_the_nodes_answer(engine: Engine, suspend: Suspend) -> None:

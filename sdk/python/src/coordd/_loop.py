@@ -16,6 +16,10 @@ from contextlib import suppress
 
 from . import _time
 
+# So many posted functions, and so many timers, run between two looks at the sockets. A burst of
+# calls therefore delays no renewal for long.
+MAX_PER_ROUND = 512
+
 
 class Loop:
     """Only its own thread may call the methods, except for post."""
@@ -85,11 +89,13 @@ class Loop:
     def dispatch(self, began: float, ready: list[tuple[selectors.SelectorKey, int]]) -> None:
         for key, events in ready:
             key.data(events)
-        for _ in range(len(self._inbox)):
+        for _ in range(min(len(self._inbox), MAX_PER_ROUND)):
             self._inbox.popleft()()
         # A timer fires only if the sockets were read after its time, so that a reply that has
         # arrived while the process was paused is in time.
-        while self._timers and self._timers[0][0] <= began:
+        for _ in range(MAX_PER_ROUND):
+            if not self._timers or self._timers[0][0] > began:
+                break
             if timer := self._pop_timer():
                 due, timer.due = timer.due, math.inf
                 if due <= began:
