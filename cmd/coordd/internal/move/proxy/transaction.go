@@ -228,8 +228,8 @@ func (tx *transaction) join(r *request) {
 	tx.moved.denied = cmp.Or(tx.moved.denied, r.denied)
 }
 
-// noteOptions records a MULTI or EXEC with arguments, which may name keys. unclassified is the error
-// of classify.
+// noteOptions records a MULTI or EXEC with arguments, which may name keys. unclassified is the
+// error of classify.
 func (tx *transaction) noteOptions(r *request, unclassified error) {
 	tx.withOptions = strings.ToUpper(string(r.argv[0]))
 	tx.aborted = tx.aborted || unclassified != nil

@@ -51,7 +51,7 @@ func TestRequestsFromAnotherDatabase(t *testing.T) {
 		{"EVAL x 1 lock:a 0", selects, "unsupported"},
 		{"EVAL x 1 lock:a 2", selects, "other"},
 		{"EVAL x 1 cache:a 0", selects, "other"},
-		{"EVAL x 1 lock:a", "redis.call('select', #KEYS - 1) redis.call('del', KEYS[1])", "unsupported"},
+		{"EVAL x 1 lock:a", "redis.call('select', #ARGV) redis.call('del', KEYS[1])", "unsupported"},
 	} {
 		r := Request{OtherDatabase: true, Keys: [][]byte{[]byte("lock:a")}}
 		if got := outcome(r, test.line, test.source); !strings.HasPrefix(got, test.want) {
