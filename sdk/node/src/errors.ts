@@ -31,7 +31,10 @@ export class LockLostError extends CoorddError {
   }
 }
 
-/** The cluster did not answer in time, or a quota or limit was reached. A retry may succeed. */
+/**
+ * The cluster did not answer in time, the `Locker` has too many calls, or a quota or limit was
+ * reached. A retry may succeed.
+ */
 export class UnavailableError extends CoorddError {
   static {
     this.prototype.name = "UnavailableError";
