@@ -40,6 +40,8 @@ interface Entry extends HeapItem {
 export class Queues {
   readonly #entries = new Map<Request, Entry>();
   readonly #queues = new Map(TURNS.map((name) => [name, new Heap<Entry>()]));
+  /** The requests that will not be sent, and whose calls do not know that yet. */
+  readonly dropped = new Set<Request>();
   #arrivals = 0;
   /** It lasts from one batch to the next, because a batch of long commands has only a few. */
   #turn = 0;
@@ -52,9 +54,9 @@ export class Queues {
     return this.#queues.get(queue)!.size;
   }
 
-  /** Returns when a request was added, or undefined unless it is here. */
+  /** Returns when a request was added, 0 if it was dropped, and undefined unless it is here. */
   queuedAt(request: Request): number | undefined {
-    return this.#entries.get(request)?.queuedAt;
+    return this.dropped.has(request) ? 0 : this.#entries.get(request)?.queuedAt;
   }
 
   /** A request that is in its queue already keeps its place. */
@@ -70,6 +72,7 @@ export class Queues {
   }
 
   delete(request: Request): void {
+    this.dropped.delete(request);
     const entry = this.#entries.get(request);
     if (!entry) return;
     this.#entries.delete(request);
@@ -90,6 +93,11 @@ export class Queues {
   take(request: Request): void {
     this.delete(request);
     this.#endTurn();
+  }
+
+  drop(request: Request): void {
+    this.delete(request);
+    this.dropped.add(request);
   }
 
   #endTurn(): void {

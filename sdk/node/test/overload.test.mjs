@@ -117,8 +117,8 @@ for (const [kind, roundTripMs, calls, dropped] of [
     const cluster = new ScriptedCluster(t);
     await measure(cluster, roundTripMs);
     const all = times(calls, () => cluster[kind]());
-    while (cluster.acquires.batch.length === 0) await turns();
     await turns();
+    for (let told = 1000; told < dropped; told += 1000) await cluster.pass(0);
     assert.equal(cluster.acquires.batch.length, 128);
     assert.equal(failures(all).length, dropped);
     for (const message of failures(all)) assert.match(message, TOO_MANY);
@@ -169,3 +169,30 @@ for (const kind of ["hold", "read"]) {
     );
   }
 }
+
+// This test is the last one, because the clock goes back after it.
+test("beyond its capacity, a Locker completes most of that capacity", async (t) => {
+  let clock = performance.now() + HOUR; // ahead of the uptime, so that only the test moves it
+  t.mock.method(performance, "now", () => clock);
+  const capacity = 64; // each call needs two of the 128 requests of a batch
+  for (const load of [2, 10]) {
+    const cluster = new ScriptedCluster(t);
+    const completed = [];
+    const messages = new Set();
+    let total = 0;
+    for (let trip = 0; trip < 22; trip++) {
+      for (let i = 0; i < load * capacity; i++, clock += 400 / (load * capacity)) {
+        const call = cluster.locker.withLock("a", { waitMs: 0 }, () => total++);
+        call.catch(({ message }) => messages.add(message));
+      }
+      await Promise.all([cluster.renewals.answer(), cluster.acquires.answer()]);
+      completed.push(total);
+    }
+    const share = (total - completed[11]) / (10 * capacity);
+    assert.ok(share >= 0.8, `${share} of the capacity at a load of ${load}`);
+    t.diagnostic(`${share} of the capacity at a load of ${load}`);
+    assert.equal(messages.size, 1);
+    assert.match([...messages][0], TOO_MANY);
+    await cluster.answerAll();
+  }
+});
