@@ -90,11 +90,11 @@ class Acquire(Call, Owner):
 
     def can_enter(self) -> bool:
         """Reports whether the block may run. Raises if the acquire has failed."""
-        has_ended = self.has_ended()  # first, because the block can appear meanwhile
+        state = self._state  # first, because the engine sets it after the block
         if self.block:
             self.block.check(0)
             return True
-        if has_ended:
+        if state is State.ENDED or self._engine.is_inherited():
             error, self._error = self._error, None  # its traceback will refer to this acquire
             raise error or Unavailable(f"the wait for {self.claim} is the parent process's")
         return False

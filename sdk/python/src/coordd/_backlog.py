@@ -97,7 +97,8 @@ class Backlog:
     def add(self, request: Request, queue: Queue) -> None:
         """A request that is in this queue already keeps its place."""
         if request not in self._lines[queue]:
-            self.remove(request)
+            if request in self._entries:
+                self.remove(request)
             self._entries[request] = queue, _time.now()
             self._lines[queue].add(request)
 

@@ -118,8 +118,8 @@ class Loop:
     def add_timer(self, timer: Timer) -> None:
         # Most timers are stopped long before they are due.
         if len(self._timers) >= self._compact_at:
-            self._timers.sort()
             self._timers[:] = [entry for entry in self._timers if entry[2].call is not _do_nothing]
+            heapq.heapify(self._timers)
             self._compact_at = 2 * len(self._timers) + 128
         heapq.heappush(self._timers, (timer.due, next(self._order), timer))
 

@@ -67,7 +67,8 @@ class Reader:
         _, length, items = self._open[-1] if self._open else top
         value: Reply
         for line in lines:
-            if (size := _SIZES.get(line)) is not None:
+            if line in _SIZES:
+                size = _SIZES[line]
                 value = next(lines, None)
                 if not (value and len(value) == size and value.isascii()):
                     value = self._string(line, size, value, lines)
