@@ -346,14 +346,12 @@ func lockNames(locks []string) []Name {
 func numberedProfile(o Numbered, p Profile) Profile {
 	p = p.wrapping(o.Op)
 	p.Reply = ReplyShape{Kind: KindNumbered}
-	if acquire, is := o.Op.(HoldAcquire); is {
-		p.Queues = acquire.WaitMilliseconds != 0 && !acquire.Reentrant
-	}
 	return p
 }
 
 func acquireProfile(o HoldAcquire, p Profile) Profile {
 	p.Oversized = false // MaxNamesPerLock applies, which the limits of Redis requests do not change
+	p.Queues = o.WaitMilliseconds != 0 && !o.Reentrant
 	return p.plusNative(len(o.Owner) + len(o.Metadata)).costing(holdCost * len(o.Names))
 }
 

@@ -32,9 +32,11 @@ type Profile struct {
 	EndsHolds bool
 	// Ends is the session that the op may end, or zero.
 	Ends SessionID
-	// Queues reports that the op is a Numbered HoldAcquire that waits and is not reentrant. If one
-	// of its locks is held, it can only join the queue. Its lock names are the keys of Writes.
+	// Queues reports that the op is an acquire that waits and is not reentrant. If one of its locks
+	// is held, it can only join the queue. Its lock names are the keys of Writes.
 	Queues bool
+	// OpensSession reports that the op only opens a session.
+	OpensSession bool
 	// Oversized reports that the op may have more names, commands or script arguments than machine
 	// versions before 8 allow. The encoded size is not considered. It is false for native acquires,
 	// and for reads other than scripts with too many arguments.

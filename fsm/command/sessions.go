@@ -187,16 +187,20 @@ func (SessionInfo) ReadOnly() bool { return true }
 func (o *SessionInfo) code(c *coder) { c.position(&o.Session) }
 
 func init() {
-	describe("session_open", nowhere, keeps,
-		native(func(o SessionOpen) int { return len(o.ClientName) + len(o.Metadata) }), noEvents)
+	describe("session_open", nowhere, keeps, func(o SessionOpen, p Profile) Profile {
+		p.OpensSession = true
+		return p.plusNative(len(o.ClientName) + len(o.Metadata))
+	}, noEvents)
 	describe("session_keepalive", nowhere, keeps, func(_ SessionKeepAlive, p Profile) Profile {
 		return p.plusNative(0).in(ClassKeepalive)
 	}, noEvents)
 	describe("session_close", nowhere, endsHolds, func(o SessionClose, p Profile) Profile {
 		return p.plusNative(0).ending(o.Session)
 	}, noEvents)
-	describe("session_open_early", nowhere, keeps,
-		native(func(o SessionOpenEarly) int { return len(o.ClientName) + len(o.Metadata) }), noEvents)
+	describe("session_open_early", nowhere, keeps, func(o SessionOpenEarly, p Profile) Profile {
+		p.OpensSession = true
+		return p.plusNative(len(o.ClientName) + len(o.Metadata))
+	}, noEvents)
 	describe("session_end_early", nowhere, endsHolds, func(o SessionEndEarly, p Profile) Profile {
 		return p.ending(o.Session)
 	}, noEvents)

@@ -23,7 +23,8 @@ const (
 //   - Many clients that were just answered send their next commands, within about one commit
 //     latency.
 //   - The new holder of a contended lock releases it, within about three. An acquire that can only
-//     join that lock's queue loses nothing by sharing the release's entry.
+//     join that lock's queue loses nothing by sharing the release's entry. The open of a session
+//     shares it too, because the lock packages open one for each acquire.
 //
 // The zero value expects nothing. No wait ends later than maxLinger after the last batch was
 // applied. Only applied changes the fields, except that delay sets skip when a release is late.

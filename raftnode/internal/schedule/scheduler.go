@@ -46,6 +46,7 @@ type Scheduler struct {
 	inFlight   []*Batch
 	cheap      cheapShapes
 	linger     linger
+	pairs      sessionPairs
 	overfull   int // consecutive batches that left work over
 	// The commands of all requests without a result.
 	queuedKeepalives, queuedCommands int
@@ -101,6 +102,7 @@ func (s *Scheduler) Add(r request.Request, now time.Duration) {
 
 func (s *Scheduler) addCommands(it *item, now time.Duration) {
 	for i := range it.Profiles {
+		s.pairs.arrived(&it.Profiles[i], now, s.linger.latency)
 		if session := it.Profiles[i].Ends; !session.IsZero() {
 			it.editProfile(i).Cost = command.SessionEndCost(s.SessionResources(session))
 		}
@@ -129,14 +131,15 @@ func (s *Scheduler) Due(now time.Duration) (due bool, wait time.Duration) {
 		load := max(inFlight, s.linger.expectedCommands())
 		return worthEntry(waiting, load) && !s.awaitsRelease(), s.slow.pause(now)
 	}
-	if wait = s.linger.delay(now, waiting, s.awaitsRelease()); wait > 0 {
+	wait = max(s.linger.delay(now, waiting, s.awaitsRelease()), s.pairs.delay(now, waiting))
+	if wait > 0 {
 		return false, wait
 	}
 	return true, s.slow.pause(now)
 }
 
 // awaitsRelease reports whether all waiting commands would only join the queue of the lock that was
-// just handed over.
+// just handed over, or open a session, as the lock packages do before they join it.
 func (s *Scheduler) awaitsRelease() bool {
 	if s.linger.lock == "" || len(s.keepalives) > 0 || len(s.slow.items) > 0 {
 		return false
@@ -144,7 +147,9 @@ func (s *Scheduler) awaitsRelease() bool {
 	lock := command.Name{Key: s.linger.lock}
 	for it := range s.queue.All() {
 		for i := 0; i < len(it.Profiles) && !it.inFlight; i++ {
-			if !it.Profiles[i].Queues || !slices.Contains(it.Profiles[i].Writes, lock) {
+			profile := &it.Profiles[i]
+			joins := profile.Queues && slices.Contains(profile.Writes, lock)
+			if !joins && !profile.OpensSession {
 				return false
 			}
 		}

@@ -122,7 +122,10 @@ func (p *player) send(lane, count int, word, key string) {
 		"set": optest.Set, "setnx": optest.SetNX, "setlarge": optest.SetLarge, "del": optest.Delete,
 		"acquire":   func(key string) command.Op { return acquire(key, 1000) },
 		"try":       func(key string) command.Op { return acquire(key, 0) },
+		"join":      func(key string) command.Op { return acquire(key, 1000).(command.Numbered).Op },
 		"release":   func(string) command.Op { return command.Numbered{Op: command.HoldRelease{}} },
+		"open":      func(string) command.Op { return command.SessionOpen{} },
+		"close":     func(string) command.Op { return command.SessionClose{} },
 		"keepalive": func(string) command.Op { return command.SessionKeepAlive{} },
 	}[word]
 	var all ops
