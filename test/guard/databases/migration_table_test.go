@@ -170,6 +170,9 @@ func (r migrationRow) run(b *bench, printer *migrationPrinter) {
 	if !want.works {
 		return
 	}
+	if !r.mayCreate() && (r.account == "dropped" || r.account == "revoked") {
+		return // the triggers have lost their definer, and this account cannot replace them
+	}
 	b.must(running.depositByCall("accounts", 34))
 	b.wantStaleCode(running.depositByCall("accounts", 33))
 	if (err == nil && r.mayCreate() || r.release != "none") &&
