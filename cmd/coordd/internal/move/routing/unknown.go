@@ -46,6 +46,10 @@ func (t *Table) isUnclear(name string, r Request, declared [][]byte) bool {
 	if move.IsScript(name) || slices.ContainsFunc(declared, t.Covers) {
 		return false
 	}
+	// A message is no key, also if it is too long for coordd.
+	if move.IsPublish(name) && len(r.Argv) == 3 {
+		return false
+	}
 	return !slices.Contains(keyless, name) &&
 		(redissyntax.Lookup(r.Argv[0]) == nil || move.CheckCommand(name, r.Argv) != nil)
 }

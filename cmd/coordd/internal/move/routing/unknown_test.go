@@ -16,6 +16,7 @@ func TestRequestsThatCoorddCannotParse(t *testing.T) {
 		{"SET lock:a v IFEXISTS lock:b", notAsked, "coordd"},
 		{"BLMOVE a b LEFT LEFT 0 IFEXISTS lock:a", "a b lock:a", "unsupported even with a b"},
 		{"PUBLISH news lock:a", notAsked, "other"},
+		{"PUBLISH news v IFEXISTS lock:a", "", "unsupported"},
 		{"EXEC IFEQ owner lock:a", "owner", "other"},
 		{"EXEC NEWCONDITION lock:a", "", "unsupported"},
 		{"MODULE.LOCK lock:a me", "", "unsupported"},
@@ -36,6 +37,19 @@ func TestRequestsThatCoorddCannotParse(t *testing.T) {
 		}
 		if got := outcome(r, test.line, ""); got != test.want {
 			t.Errorf("%s with the keys %q: got %s, want %s", test.line, test.keys, got, test.want)
+		}
+	}
+}
+
+// Redis names no key for these commands, and allows longer messages than coordd.
+func TestLongMessageOnOtherChannelIsNoName(t *testing.T) {
+	for _, name := range []string{"PUBLISH", "SPUBLISH"} {
+		for _, size := range []int{1 << 10, 1 << 20} {
+			line := name + " news lock:" + strings.Repeat("a", size)
+			asked := shop.NeedsKeys(Request{Argv: bytes.Fields([]byte(line))})
+			if got := outcome(Request{}, line, ""); got != "other" || asked {
+				t.Errorf("%s of %d bytes: got %s, and NeedsKeys is %t", name, size, got, asked)
+			}
 		}
 	}
 }
