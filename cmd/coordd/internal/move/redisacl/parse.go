@@ -81,6 +81,11 @@ func (p *parser) parseAll(lines [][]string) (byName map[string]*User, err error)
 	return byName, nil
 }
 
+// aliases has the long forms of rules. Redis accepts them, and Redis Cloud also lists them.
+var aliases = map[string]string{
+	"allkeys": "~*", "allchannels": "&*", "allcommands": "+@all", "nocommands": "-@all",
+}
+
 // parseLine reads a user or a role. A user has the selectors of its roles in addition to its own.
 func (p *parser) parseLine(words []string) (*User, error) {
 	s := &selector{commands: map[string]bool{}}
@@ -95,7 +100,7 @@ func (p *parser) parseLine(words []string) (*User, error) {
 			s, rule = &selector{commands: map[string]bool{}}, rest
 			u.selectors = append(u.selectors, s)
 		}
-		switch {
+		switch rule = cmp.Or(aliases[rule], rule); {
 		case rule == "" || p.applyToUser(u, rule) || s.applyToNames(rule, p.database):
 		case rule[0] == '+' || rule[0] == '-':
 			if err := s.applyToCommands(rule, p.category); err != nil {
@@ -161,6 +166,8 @@ func (s *selector) applyToNames(rule string, database int) bool {
 		}
 	case rule[0] == '&':
 		s.channels = append(s.channels, rule[1:])
+	case rule == "resetkeys":
+		s.read, s.write = nil, nil
 	case rule == "resetchannels":
 	case rule == "alldbs", rule == "resetdbs":
 		s.lacksDatabase = rule == "resetdbs"

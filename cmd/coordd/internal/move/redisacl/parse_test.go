@@ -12,6 +12,10 @@ func TestRolesDatabasesAndUnknownRules(t *testing.T) {
 		unknown          string
 	}{
 		{"sanitize-payload ~* &* +@all", true, true, ""},
+		{"allkeys +@all allchannels", true, true, ""}, // as Redis Cloud lists its default user
+		{"allkeys allcommands", true, true, ""},
+		{"allkeys allcommands nocommands", false, false, ""},
+		{"allkeys resetkeys +@all", false, false, ""},
 		{"~* &* alldbs +@all", true, true, ""},
 		{"~* &* db=1,2 +@all", true, true, ""},
 		{"~* &* db=0,12,20 +@all", false, false, ""},
