@@ -44,6 +44,9 @@ const (
 	UnknownScript FindingKind = "unknown_script"
 	// UnreadScript is the same for a script that declares no moved name. It prevents no switch.
 	UnreadScript FindingKind = "unread_script"
+	// ServerGlobal is a script that uses Valkey's global server. It prevents nothing, but the stored
+	// reports of release 0.13 have it.
+	ServerGlobal FindingKind = "server_global"
 	// Warning is a use that may change at a switch, but need not concern moved names.
 	Warning FindingKind = "warning"
 	// Refusal is a request that the proxy or coordd has refused. It prevents no switch.
