@@ -158,6 +158,7 @@ func (l *leadership) run(ctx context.Context) {
 		term, leads := l.node.raft.CurrentTerm(), l.node.failover.MayLead()
 		if present != nil && (!leads || present.Number() != term || present.Ended()) {
 			present.End()
+			l.node.delays.RecordTermEnd()
 			present = nil
 		}
 		if present == nil && leads && trying == 0 && term != refused {

@@ -25,10 +25,19 @@ func (t *Tracker) RecordLeading() {
 	t.ledAt = now
 }
 
+// RecordTermEnd is called once this node has noticed that it no longer serves as the leader. A
+// later request may follow a grant of the successor, so this node's log cannot date it.
+func (t *Tracker) RecordTermEnd() {
+	now := t.pauses.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ledAt = min(now, t.ledAt+pause.Interval)
+}
+
 // isStalledAtFormerLeader reports whether a request that goes to another node arrived while this
 // one led, and has waited for longer than maxStall. t.mu is held.
 func (t *Tracker) isStalledAtFormerLeader(arrival pause.Arrival, now time.Duration) bool {
-	if arrival.At >= t.ledAt+pause.Interval || now-arrival.At <= t.maxStall {
+	if arrival.At > t.ledAt || now-arrival.At <= t.maxStall {
 		return false
 	}
 	// After a pause, a leader may serve for a moment although it was replaced long ago. Its requests

@@ -43,6 +43,18 @@ func TestRequestAtCutOffLeaderDatesFromItsTerm(t *testing.T) {
 	}
 }
 
+func TestRequestJustBeforeEndOfTermIsBackdated(t *testing.T) {
+	p := newPair(300 * ms)
+	p.lead(time.Second, false)
+	p.now += pause.Interval / 2
+	arrival := pause.Arrival{At: p.now}
+	p.follower.RecordTermEnd()
+	p.passTime(time.Second, cut)
+	if stall := p.follower.MeasureDelay(arrival, true).Stall; stall.Age < unknownTransit {
+		t.Errorf("got %+v", stall)
+	}
+}
+
 func TestOtherRequestsOfFormerLeaderAreNotBackdated(t *testing.T) {
 	// Each case returns the delay of an attempt.
 	for name, attempt := range map[string]func(p *pair) request.Delay{
@@ -60,6 +72,20 @@ func TestOtherRequestsOfFormerLeaderAreNotBackdated(t *testing.T) {
 			p.passTime(pause.Interval, healthy)
 			arrival := pause.Arrival{At: p.now}
 			p.passTime(time.Minute, healthy)
+			return p.follower.MeasureDelay(arrival, true)
+		},
+		// The successor may have granted the lock that this request releases.
+		"arrival just after the term": func(p *pair) request.Delay {
+			p.follower.RecordTermEnd()
+			arrival := pause.Arrival{At: p.now + ms}
+			p.passTime(time.Second, healthy)
+			return p.follower.MeasureDelay(arrival, true)
+		},
+		"end of the term noticed late": func(p *pair) request.Delay {
+			p.passTime(2*pause.Interval, healthy)
+			arrival := pause.Arrival{At: p.now}
+			p.follower.RecordTermEnd()
+			p.passTime(time.Second, healthy)
 			return p.follower.MeasureDelay(arrival, true)
 		},
 		"arrival just after a pause": func(p *pair) request.Delay {
