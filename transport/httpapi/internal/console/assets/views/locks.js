@@ -69,10 +69,12 @@ export function locks(cluster, query) {
     detail: (name, into, signal) => lock(cluster, name, into, signal),
     load: async (search, order, cursor, signal) => {
       const { by = 'name', reversed = false } = columns[order.column];
+      // Before machine version 16, the request may reach a node that refuses the option.
+      const utf8 = search.includes('?') && (cluster.status?.machine_version ?? 16) >= 16;
       const page = await top({
         by, desc: order.descending !== reversed, contended: contended.checked, cursor,
         count: pageSize, ...(search && { match: pattern(search, maxPatternBytes) }),
-        ...(search.includes('?') && { utf8: true }), ...(kind.value && { kind: kind.value }),
+        ...(utf8 && { utf8 }), ...(kind.value && { kind: kind.value }),
       }, signal);
       elsewhere.textContent = omitted(page);
       return { cursor, rows: page.locks, next: page.cursor, total: page.total };
