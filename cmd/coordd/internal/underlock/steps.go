@@ -35,7 +35,10 @@ func (w *watch) classifySessions() {
 
 // deliver sends a signal that was meant for the job. While the command runs, steps get it only from
 // their parents, because wrappers such as dumb-init pass it on, and many tools abort on a second.
+// A repeated SIGTERM goes to them directly, because a parent may wait without passing it on.
 func (w *watch) deliver(signal syscall.Signal) {
+	recipients := w.family
+	recipients.allSessions = recipients.allSessions && w.exited
 	switch {
 	case signal != syscall.SIGTERM:
 	case w.exited:
@@ -45,9 +48,9 @@ func (w *watch) deliver(signal syscall.Signal) {
 		for _, one := range w.family.steps {
 			w.termination.pending = append(w.termination.pending, one)
 		}
+	default:
+		w.termination, recipients.allSessions = &termination{complete: true}, true
 	}
-	recipients := w.family
-	recipients.allSessions = recipients.allSessions && w.exited
 	w.complain(signal, recipients.signal(signal))
 }
 

@@ -98,6 +98,24 @@ func TestWrapperMayLetACancelledStepFinish(t *testing.T) {
 	j.checkEnd(0, 0)
 }
 
+// A shell runs its trap only after the step has exited, so it passes no signal on.
+func TestSecondSIGTERMReachesStepsButNoDaemon(t *testing.T) {
+	t.Parallel()
+	j := startSteps(t, time.Hour, `setsid -f sh -c 'echo $$ >"$0/pid"; exec sleep 600' "$1"
+		trap 'exit 3' TERM; setsid "$0" as tool; echo done`)
+	daemon := j.awaitPID()
+	j.awaitBeats(1)
+	j.signalFront(syscall.SIGTERM)
+	j.awaitBeatAfter(4 * maxBlink)
+	j.signalFront(syscall.SIGTERM)
+	j.awaitOutput("tool: signal")
+	j.do(finishFile)
+	j.checkEnd(3, 1)
+	if !isRunning(daemon) {
+		t.Error("the daemon was stopped")
+	}
+}
+
 // Like su, the wrapper signals only the shell, and exits.
 func TestS31_StepThatItsWrapperMisses(t *testing.T) {
 	t.Parallel()
@@ -134,6 +152,20 @@ func TestS31_StepThatItsWrapperMisses(t *testing.T) {
 			j.cancelScript()
 			j.signalFront(again)
 			j.checkEnd(code, 1)
+		})
+	}
+}
+
+// The wrapper signals only the shell, or nothing, and the job has only its grace period.
+func TestStepGetsSIGTERMAfterTheFrontIsKilled(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"child", "none"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			j := startSteps(t, time.Hour, `exec "$0" as wrapper `+mode+` `+inShell("tool"))
+			j.awaitBeats(1)
+			j.signalFront(syscall.SIGKILL)
+			j.checkEnd(-1, 1)
 		})
 	}
 }
