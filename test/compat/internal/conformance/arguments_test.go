@@ -44,6 +44,8 @@ func argumentsBeyondTheLimits(r *run, s subject) {
 		"at_least above max_hold":   {"max_hold_ms": time.Minute, "at_least_ms": time.Minute + ms},
 		"a long meta":               {"meta": longMeta},
 		"a permit's long meta":      {"limit": 1, "meta": longMeta},
+		"a weight of zero":          {"limit": 2, "weight": 0},
+		"a weight above the limit":  {"limit": 2, "weight": 3},
 		"an empty tick":             {"tick": ""},
 		"a tick with the suffix":    {"tick": mark("1", "2")},
 		"a long mark":               {"tick": r.tickFor(maxNameBytes + 1)},

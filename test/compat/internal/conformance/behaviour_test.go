@@ -5,6 +5,7 @@ package conformance
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,6 +26,8 @@ var behaviours = []struct {
 	{"exclusive", exclusiveLock},
 	{"queue", queueIsFair},
 	{"permits", permitsAndReservations},
+	{"weights", permitsHaveWeights},
+	{"own-lock", busyErrorNamesTheSameLocker},
 	{"loss", lossIsRaised},
 	{"outage", outage},
 	{"names", namesAreSortedAndShareAToken},
@@ -186,6 +189,41 @@ func permitsAndReservations(r *run, s subject) {
 	}
 }
 
+func permitsHaveWeights(r *run, s subject) {
+	weight := func(n int) fields { return fields{"limit": 10, "weight": n} }
+	six, four := s.lock(r.name, weight(6), noWait), s.lock(r.name, weight(4), noWait)
+	s.start(r.name, weight(1), noWait).fails(busy)
+	four.leave(ok)
+	s.start(r.name, weight(5), fields{"wait_ms": 300 * time.Millisecond}).fails(busy)
+	s.cycle(r.name, weight(4), briefly)
+	all := s.start(r.name, weight(10), briefly)
+	r.eventually("a light permit cannot pass a heavy one", func() bool {
+		for s.has("hook") {
+			s.await("hook") // the queue of events is limited
+		}
+		return s.start(r.name, weight(1), noWait, fields{"work_ms": 0}).await("left").kind() == busy
+	})
+	all.waiting()
+	six.leave(ok)
+	all.entered().leave(ok)
+}
+
+func busyErrorNamesTheSameLocker(r *run, s subject) {
+	h := s.lock(r.name)
+	s.take(r.numbered(1))
+	for name, isOwn := range map[string]bool{r.name: true, r.numbered(1): false} {
+		for _, options := range []fields{noWait, {"wait_ms": 300 * time.Millisecond}} {
+			e := s.start(name, options).fails(busy)
+			if strings.Contains(e.Get("message"), "another call of this Locker") != isOwn {
+				r.Errorf("got %v; the same Locker has the lock: %t", e, isOwn)
+			}
+		}
+	}
+	next := s.start(r.name, briefly)
+	h.leave(ok)
+	next.entered().leave(ok)
+}
+
 func lossIsRaised(r *run, s subject) {
 	a, b, c := r.numbered(1), r.numbered(2), r.numbered(3)
 	both, failing := s.lock("", several(a, b), losable), s.lock(c, losable)
@@ -194,7 +232,9 @@ func lossIsRaised(r *run, s subject) {
 	s.lose(c)
 	waiter.entered().leave(ok) // the names of a hold end together
 	both.awaitLoss()
-	both.leave(lost)
+	if e := both.leave(lost); !strings.Contains(e.Get("message"), "taken away by force") {
+		r.Errorf("the loss does not name its reason: %v", e)
+	}
 	failing.awaitLoss()
 	if e := failing.leave(workFailed, fields{"fail": 1}); e.number("carries_loss") == 0 {
 		r.Error("the work's error does not carry the loss")

@@ -17,10 +17,10 @@
 //     package's fake. With "hook", the Locker reports each event as "hook", with kind, names, ms
 //     and the kind of its error. The hook then sleeps for hook_ms, and fails with hook_fails.
 //   - hold takes "name" or the list "names" at "locker", with wait_ms (-1 is unlimited), ttl_ms,
-//     shared, at_least_ms, max_hold_ms, meta and, for a permit, limit. It reports "entered" with
-//     the token and the names, "signalled" if the block is told of a loss, and "left" with the
-//     outcome. The block lasts for work_ms, or until leave. With cancel_after_us, the hold is
-//     interrupted or cancelled after that time.
+//     shared, at_least_ms, max_hold_ms, meta and, for a permit, limit and weight. It reports
+//     "entered" with the token and the names, "signalled" if the block is told of a loss, and
+//     "left" with the outcome. The block lasts for work_ms, or until leave. With cancel_after_us,
+//     the hold is interrupted or cancelled after that time.
 //   - With "tick" and keep_ms, hold calls once. Its "left" has the result in "outcome": ran,
 //     already-done or running-elsewhere.
 //   - done calls the method of that name, and answers "did".

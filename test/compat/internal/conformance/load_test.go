@@ -83,6 +83,29 @@ func TestThousandHoldsAndWaits(t *testing.T) {
 	alone(t, body)
 }
 
+// The worker keeps a reference to each Locker, so no finalizer can do this.
+func TestClosedLockersFreeTheirThreadsAndSockets(t *testing.T) {
+	each(t, func(r *run) {
+		const lockers = 30
+		w := r.ownWorker()
+		use := func() {
+			l := r.lockerWith(r.settings().with("hook", 1))
+			l.cycle(r.name)
+			l.close()
+		}
+		use()
+		baseSockets, baseThreads := w.usage()
+		for range lockers {
+			use()
+		}
+		r.eventually("the threads and sockets end", func() bool {
+			sockets, threads := w.usage()
+			// A runtime starts some threads of its own, as for its compiler.
+			return sockets <= baseSockets && threads < baseThreads+lockers/2
+		})
+	})
+}
+
 const (
 	// The nodes share clusterCores, so that one worker can offer twice their capacity. With half of
 	// it, the kernel stops nodes for longer than their election timeout even before the peak, and no

@@ -132,6 +132,29 @@ func TestOnceMarksAfterAClose(t *testing.T) {
 	})
 }
 
+func TestOnceMarksAfterItsCallerIsCancelled(t *testing.T) {
+	allInterfacesAtOnce(t, func(r *run) {
+		const cancelAfter = 3 * time.Second
+		r.user = fullUser
+		r.ownWorker()
+		l, tap := r.tapped()
+		l.hasNoHolder(r.name)
+		start := time.Now()
+		h := l.once(r.name, "1", fields{"cancel_after_us": cancelAfter.Microseconds()}).entered()
+		resume := tap.silence(open)
+		h.send("leave")
+		r.eventually("the package asks for the mark's session", func() bool {
+			return len(tap.seen(open)) > 1
+		})
+		time.Sleep(time.Until(start.Add(cancelAfter + 500*time.Millisecond)))
+		resume()
+		h.await("left")
+		r.eventually("the tick is marked", func() bool {
+			return text(r.info(mark(r.name, "1")), "state") != "free"
+		})
+	})
+}
+
 func TestOnceOfAFinishedTickWritesNothing(t *testing.T) {
 	eachAsFullUser(t, func(r *run) {
 		r.locker().once(r.name, "1").entered().finish()

@@ -88,6 +88,22 @@ func TestMaxHoldAfterALongWait(t *testing.T) {
 	})
 }
 
+// The allowance for drift grows with the age of the last reply, and would shorten the hold.
+func TestMaxHoldBringsOneRenewalForward(t *testing.T) {
+	each(t, func(r *run) {
+		const maxHold = 8 * time.Second
+		l, tap := r.tapped()
+		start := time.Now()
+		h := l.lock(r.name, fields{"ttl_ms": time.Hour, "max_hold_ms": maxHold})
+		r.eventually("the session is renewed", func() bool { return len(tap.seen(renew)) > 0 })
+		if d := tap.seen(renew)[0].at.Sub(start); d < maxHold/4*9/10 {
+			r.Errorf("the session was renewed after %v", d)
+		}
+		tap.expectQuiet(time.Second, renew)
+		h.send("leave")
+	})
+}
+
 func TestRedisKeyIsAHolder(t *testing.T) {
 	eachAsFullUser(t, func(r *run) {
 		r.must(r.do("SET", r.name, "value", "NX", "PX", "600000").Err())

@@ -41,6 +41,29 @@ func TestDeadWaiterCostsNothing(t *testing.T) {
 	})
 }
 
+// The readers wait only because of the writer before them.
+func TestWithdrawalGrantsNothingToTheDeadProcess(t *testing.T) {
+	each(t, func(r *run) {
+		const readers = 50
+		shared := fields{"shared": 1}
+		live := r.locker().lock(r.name, shared)
+		w := r.ownWorker()
+		l := r.locker()
+		l.start(r.name)
+		r.awaitQueued(r.name, 1)
+		for range readers {
+			l.start(r.name, shared)
+		}
+		r.awaitQueued(r.name, 1+readers)
+		r.must(syscall.Kill(w.PID(), syscall.SIGKILL))
+		r.awaitQueued(r.name, 0)
+		if holders := number(r.info(r.name), "holders_total"); holders != 1 {
+			r.Errorf("%d dead readers hold the lock", holders-1)
+		}
+		live.leave(ok)
+	})
+}
+
 // The node learns of the death after the grant, which the process never saw.
 func TestDeadWaiterKeepsItsGrant(t *testing.T) {
 	each(t, func(r *run) {
