@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks the references between the top-level classes, as the compiler has recorded them. */
 class StructureTest {
-  private static final Pattern CLASS = Pattern.compile("io/github/coordd/(\\w+)");
+  private static final Pattern CLASS = Pattern.compile("io/github/coordd/([\\w-]+)");
   private static final Map<String, Set<String>> USES = new TreeMap<>();
 
   @BeforeAll
