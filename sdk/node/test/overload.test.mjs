@@ -137,6 +137,32 @@ test("one slow batch drops nothing", onLinux, async (t) => {
   assert.ok(all.every(({ hasEntered }) => hasEntered));
 });
 
+test("slow batches before a pause drop nothing", onLinux, async (t) => {
+  const cluster = new ScriptedCluster(t);
+  await measure(cluster, 2000);
+  await cluster.pass(1020);
+  const all = times(300, () => cluster.hold());
+  await cluster.answerAll();
+  assert.ok(all.every(({ hasEntered }) => hasEntered));
+});
+
+test("batches that were refused slowly drop nothing", onLinux, async (t) => {
+  const cluster = new ScriptedCluster(t);
+  cluster.isLoading = true;
+  cluster.read();
+  await turns();
+  for (let i = 0; i < 2; i++) {
+    suspend(1500);
+    await cluster.acquires.answer();
+    cluster.engine.loop.run(() => cluster.engine.reconnectNow());
+    await turns();
+  }
+  cluster.isLoading = false;
+  const all = times(300, () => cluster.hold());
+  await cluster.answerAll();
+  assert.ok(all.every(({ hasEntered }) => hasEntered));
+});
+
 test("an acquire is dropped only if it has no place in the queue", onLinux, async (t) => {
   for (const hasPlace of [true, false]) {
     const cluster = new ScriptedCluster(t);

@@ -24,6 +24,7 @@ export class ScriptedCluster {
   /** Other clients hold every lock. */
   isBusy = false;
   refusesOpens = false;
+  isLoading = false;
   renewals = this.#newLink();
   acquires = this.#newLink();
   #opened = 0;
@@ -83,6 +84,7 @@ export class ScriptedCluster {
       batch: [],
       send: (commands) => this.commands.push(...(link.batch = commands)),
       close() {},
+      avoidNode() {},
       /** Answers the batch, and resolves to the next one. */
       answer: async () => {
         exactNow();
@@ -98,6 +100,7 @@ export class ScriptedCluster {
 
   #answer([name, ...args]) {
     const lease = (id) => ({ now_ms: 0, deadline_ms: this.sessions.get(id), losses_total: 0 });
+    if (this.isLoading) return new ReplyError("LOADING no leader");
     switch (name) {
       case "SESSION.OPEN": {
         if (this.refusesOpens) return new ReplyError("QUOTA too many sessions");

@@ -53,6 +53,9 @@ class Driver:
     def close(self, *, quits: bool) -> None:
         pass
 
+    def avoid_node(self, error: NodeError) -> None:
+        pass
+
     def add(self, count: int, name: str, queue: Queue, left: float = math.inf) -> list[Request]:
         requests = [Request(name, _time.now() + left) for _ in range(count)]
         for request in requests:
@@ -136,6 +139,28 @@ def test_request_in_a_backlog_needs_time_for_its_round_trips(
     assert len(driver.batch) == BATCH
     driver.pipeline.flush()
     assert request.is_dropped == is_dropped
+
+
+@pytest.mark.parametrize(
+    ("batches", "is_refused", "pause", "is_dropped"),
+    [(1, False, 0, False), (3, True, 0, False), (3, False, 1.01, False), (3, False, 0.99, True)],
+)
+def test_only_several_slow_batches_that_were_just_served_drop_a_burst(
+    engine: Engine, suspend: Suspend, batches: int, is_refused: bool, pause: float, is_dropped: bool
+) -> None:
+    driver = Driver(engine.acquires[0])
+    for _ in range(batches):
+        (earlier,) = driver.add(1, "earlier", READS)
+        earlier.handle = lambda *_: not is_refused
+        driver.pipeline.flush()
+        suspend(2)
+        driver.answer()
+        driver.pipeline.on_connected(driver)
+    suspend(pause)
+    burst = driver.add(300, "open", OPENS, 5)
+    driver.next_batch()
+    driver.pipeline.flush()
+    assert burst[0].is_dropped == is_dropped
 
 
 def test_dropped_requests_use_no_share_and_fail_in_portions(engine: Engine) -> None:

@@ -64,6 +64,11 @@ final class Backlog {
     return null;
   }
 
+  /** Undoes the turn of the last poll, or a queue with many late requests would send none. */
+  void repeatTurn() {
+    turn = Math.floorMod(turn - 1, TURNS.size());
+  }
+
   /** Returns when a request was queued, or NEVER if it is not queued. */
   long queuedAt(Request request) {
     Entry entry = entries.get(request);

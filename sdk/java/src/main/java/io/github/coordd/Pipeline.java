@@ -19,6 +19,9 @@ final class Pipeline implements Connector.Client {
   /** In a backlog, a request needs this much time beyond twice its round trips. */
   private static final long SLACK_MS = 250;
 
+  /** After this long without a batch, the round trip is measured anew. */
+  private static final long STALE_MS = 1000;
+
   /** After this much silence, a link with subscribers checks its node. */
   private static final long PROBE_MS = 500;
 
@@ -263,6 +266,9 @@ final class Pipeline implements Connector.Client {
   /** Reports whether it has dropped a request. */
   private boolean fillBatch(long now) {
     boolean includesOpens = !owner.holdsOpensBack();
+    if (now - answeredAt >= STALE_MS) {
+      Arrays.fill(batchDurations, 0);
+    }
     long roundTripMs = roundTripMs();
     int drops = 0;
     for (Request request; batch.size() < MAX_BATCH && drops < MAX_DROPS
@@ -273,6 +279,7 @@ final class Pipeline implements Connector.Client {
       if (isBacklogged && trips > 0
           && request.deadline() < now + SLACK_MS + 2 * trips * roundTripMs) {
         drops++;
+        backlog.repeatTurn();
         request.onDropped();
       } else if (request.command() instanceof List<Object> command) {
         batch.add(new Sent(request, command));

@@ -18,6 +18,22 @@ class OverloadTest {
 
   private final ManualCluster cluster = new ManualCluster();
 
+  /** The link must have an unanswered batch. */
+  private void queueReads(int count) throws InterruptedException {
+    for (int i = 0; i < count; i++) {
+      Thread.startVirtualThread(() -> {
+        try {
+          Query.isFree(cluster.engine, "a");
+        } catch (InterruptedException e) {
+          throw new AssertionError(e);
+        }
+      });
+    }
+    for (int[] reads = {0}; reads[0] < count; Thread.sleep(10)) {
+      cluster.run(() -> reads[0] = cluster.engine.opens.queued(Request.Kind.READ));
+    }
+  }
+
   @Test
   void renewalWithTheEarliestDeadlineGoesFirstAndClosesKeepTheirShare() {
     List<Block> ending = cluster.hold(500, 60_000);
@@ -35,22 +51,23 @@ class OverloadTest {
   @Test
   void acquiresOpensAndReadsShareEachBatch() throws Exception {
     cluster.acquire(500, 0, 30_000);
-    for (int i = 0; i < 300; i++) {
-      Thread.startVirtualThread(() -> {
-        try {
-          Query.isFree(cluster.engine, "a");
-        } catch (InterruptedException e) {
-          throw new AssertionError(e);
-        }
-      });
-    }
-    for (int[] reads = {0}; reads[0] < 300; Thread.sleep(10)) {
-      cluster.run(() -> reads[0] = cluster.engine.opens.queued(Request.Kind.READ));
-    }
+    queueReads(300);
     cluster.acquires.answer();
     assertEquals(64, cluster.acquires.count("LOCK.ACQUIRE"));
     assertEquals(32, cluster.acquires.count("SESSION.OPEN"));
     assertEquals(32, cluster.acquires.count("LOCK.INFO"));
+    cluster.acquires.drain();
+  }
+
+  @Test
+  void droppedRequestsUseNoShare() throws Exception {
+    cluster.acquire(1000, 0, 30_000);
+    cluster.pass(4800);
+    cluster.acquire(300, 0, 30_000);
+    queueReads(300);
+    cluster.acquires.answer();
+    assertEquals(64, cluster.acquires.count("SESSION.OPEN"));
+    assertEquals(64, cluster.acquires.count("LOCK.INFO"));
     cluster.acquires.drain();
   }
 
@@ -111,6 +128,19 @@ class OverloadTest {
     cluster.acquire(calls, 0, 30_000);
     assertEquals(dropped, cluster.errors.size());
     assertEquals(128, cluster.acquires.count("SESSION.OPEN"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"999, 172", "1000, 0"})
+  void slowBatchesBeforePauseDropNothing(int pauseMs, int dropped) {
+    cluster.acquire(1, 0, 30_000);
+    for (int trips = 0; trips < 2; trips++) {
+      cluster.pass(2000);
+      cluster.acquires.answer();
+    }
+    cluster.pass(pauseMs);
+    cluster.acquire(300, 0, 30_000);
+    assertEquals(dropped, cluster.errors.size());
   }
 
   @Test
