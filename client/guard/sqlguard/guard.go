@@ -48,10 +48,11 @@ type Options struct {
 	// value sets no timeout, and the maximum is 24 days. SQLite has none.
 	//
 	// In PostgreSQL it lasts for the transaction, and also ends a holder that stops receiving rows
-	// over TCP. In MariaDB it lasts for the connection's write transactions, and after RunCurrent for
-	// all its transactions. MySQL has only wait_timeout, which also closes idle connections of a pool,
-	// so it has no default there. To change the timeout of an installed procedure in MySQL, set
-	// ReplaceFunction.
+	// over TCP. MySQL and MariaDB have settings only for a connection. Run, RunCurrent and Enter
+	// restore them if they get a *sql.DB or a *sql.Conn; after Advance and the call they stay. In
+	// MariaDB they limit write transactions. MySQL has only wait_timeout, which also closes idle
+	// connections of a pool, so it has no default there. To change the timeout of an installed
+	// procedure in MySQL, set ReplaceFunction.
 	CallIdleTimeout time.Duration
 
 	// ReplaceFunction makes [Guard.Migration] replace a procedure that it would keep. Run that

@@ -11,8 +11,10 @@ import (
 
 // statements are what is said about a mark. Arguments are the token, then the lock's name.
 type statements struct {
-	// These begin a transaction in MySQL and MariaDB. They set its label and its idle timeout.
-	opening, openingShared []string
+	// These begin a transaction in MySQL and MariaDB. They set its idle timeout, and its label
+	// unless the transaction is the caller's. closing restores the timeout after the transaction.
+	opening, openingShared, openingOutside []string
+	closing                                string
 
 	// These run first, unless they are empty. They wait for a turn at the mark where row locks are
 	// not granted in order, and name the lock for RequireAnyMark.
@@ -49,8 +51,8 @@ func markStatements(d *dialect, options Options) statements {
 	if options.Triggers && d.leaves {
 		outside = ", inside = NULL"
 	}
-	var queue, queueShared string
-	var opening, openingShared []string
+	var queue, queueShared, closing string
+	var opening, openingShared, openingOutside []string
 	switch d {
 	case PostgreSQL.dialect:
 		key, settings := queueKey(table, one), setLabel
@@ -61,14 +63,19 @@ func markStatements(d *dialect, options Options) statements {
 			", set_config('" + lockSetting + "', " + one + ", true)"
 		queueShared = "SELECT pg_advisory_xact_lock_shared(" + key + "), " + settings
 	case MySQL.dialect:
-		opening, openingShared = options.openingMySQL(false), options.openingMySQL(!options.Triggers)
+		const label = "SAVEPOINT " + savepoint
+		opening = options.openingMySQL(label, idleWrite)
+		openingShared = options.openingMySQL(label, idleWrite, idleReadOnly)
+		openingOutside = options.openingMySQL(doNothingMySQL, idleWrite)
+		closing = options.closingMySQL()
 	}
 	if d == MySQL.dialect && options.Triggers {
 		queue = "SET " + lockVariable + " = " + one
 	}
 	return statements{
-		opening: opening, openingShared: openingShared,
-		queue: queue, queueShared: queueShared,
+		opening: opening, openingShared: openingShared, openingOutside: openingOutside,
+		closing: closing,
+		queue:   queue, queueShared: queueShared,
 
 		advance: advance(inside),
 		outside: advance(outside),
@@ -121,7 +128,7 @@ func (g *Guard) Advance(ctx context.Context, tx *sql.Tx, fence guard.Fence) erro
 		}
 		return err
 	}
-	return g.options.Verify.Explain(ctx, admission{g.mark.opening, advance}.each(ctx, tx, fence))
+	return g.options.Verify.Explain(ctx, admission{g.mark.openingOutside, advance}.each(ctx, tx, fence))
 }
 
 // eachName calls do for each name of a fence in the order of guard.Fence.Split, up to the first

@@ -30,8 +30,10 @@ func (g *Guard) attemptOnConn(
 		tx, err := g.begin(ctx, conn, fence, admit)
 		if err == nil {
 			defer func() { _ = conn.Close() }()
+			defer g.restoreTimeouts(ctx, conn)
 			return g.finish(ctx, conn, tx, fence, work)
 		}
+		g.restoreTimeouts(ctx, conn)
 		_ = conn.Close()
 		if !errors.Is(err, driver.ErrBadConn) || count == maxConnections {
 			return err

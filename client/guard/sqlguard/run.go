@@ -127,9 +127,10 @@ func (g *Guard) guarded(ctx context.Context, db DB, fence guard.Fence, admit adm
 
 // attempt is one transaction.
 func (g *Guard) attempt(ctx context.Context, db DB, fence guard.Fence, admit admission, work Work) error {
-	if pool, ok := db.(*sql.DB); ok && g.dialect == MySQL.dialect && work != nil {
+	if pool, ok := db.(*sql.DB); ok && g.dialect == MySQL.dialect {
 		return g.attemptOnConn(ctx, pool, fence, admit, work)
 	}
+	defer g.restoreTimeouts(ctx, db)
 	tx, err := g.begin(ctx, db, fence, admit)
 	if err != nil {
 		return err

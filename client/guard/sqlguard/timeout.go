@@ -2,7 +2,10 @@ package sqlguard
 
 import (
 	"cmp"
+	"context"
+	"database/sql"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -40,7 +43,7 @@ func (o Options) timeoutsMySQL(server Server) string {
 	case !o.limitsIdleTime(server):
 		return ""
 	case server == ServerMariaDB:
-		return o.timeoutMariaDB("idle_write_transaction_timeout")
+		return o.timeoutMariaDB(idleWrite, "")
 	}
 	return "\n  IF " + o.unlimitedMySQL() + " THEN\n    SET SESSION wait_timeout = " +
 		o.idleSeconds() + ";\n  END IF;"
@@ -52,32 +55,76 @@ func (o Options) unlimitedMySQL() string {
 	return "@@wait_timeout >= 28800 AND @@wait_timeout > " + o.idleSeconds()
 }
 
-func (o Options) timeoutMariaDB(variable string) string {
+// MariaDB's timeouts. It counts a transaction that only shares the mark as read-only.
+const (
+	idleWrite    = "idle_write_transaction_timeout"
+	idleReadOnly = "idle_readonly_transaction_timeout"
+)
+
+// timeoutMariaDB returns the statement that sets a timeout, after the assignments in also.
+func (o Options) timeoutMariaDB(variable, also string) string {
 	return `
   IF @@` + variable + ` = 0 AND @@idle_transaction_timeout = 0
       AND @@wait_timeout > ` + o.idleSeconds() + ` THEN
-    SET SESSION ` + variable + ` = ` + o.idleSeconds() + `;
+    SET ` + also + `SESSION ` + variable + ` = ` + o.idleSeconds() + `;
   END IF;`
 }
 
-// openingMySQL returns the statements with which the Go guard begins a transaction. They set the
-// timeout before the mark is locked. MariaDB does that in the statement that sets the transaction's
-// label, which saves a round trip. It counts a transaction that only shares the mark as read-only.
-func (o Options) openingMySQL(shared bool) []string {
-	const label = "SAVEPOINT " + savepoint
+// openingMySQL returns the statements with which the Go guard begins a transaction. They run first,
+// set the timeouts, and save the former values for closingMySQL. MariaDB does all that in one
+// statement, which saves a round trip.
+func (o Options) openingMySQL(first string, timeouts ...string) []string {
 	if !o.limitsIdleTime(ServerMariaDB) {
-		return []string{label}
+		return []string{first}
 	}
-	timeouts := o.timeoutsMySQL(ServerMariaDB)
-	if shared {
-		timeouts += o.timeoutMariaDB("idle_readonly_transaction_timeout")
+	var block strings.Builder
+	for _, variable := range timeouts {
+		block.WriteString(o.timeoutMariaDB(variable, "@coordd_"+variable+" = 0, "))
 	}
-	statements := []string{"/*M! BEGIN NOT ATOMIC" + timeouts + " */ " + label + " /*M! ; END */"}
+	statements := []string{inBlockMariaDB(block.String(), first)}
 	if o.limitsIdleTime(ServerMySQL) {
-		statements = append(statements, "SET SESSION wait_timeout = cast(if("+ServerMySQL.isMySQL()+
-			" AND "+o.unlimitedMySQL()+", "+o.idleSeconds()+", @@wait_timeout) AS unsigned)")
+		unlimited := ServerMySQL.isMySQL() + " AND " + o.unlimitedMySQL()
+		statements = append(statements, "SET @coordd_wait_timeout = if("+unlimited+
+			", @@wait_timeout, @coordd_wait_timeout), SESSION wait_timeout = cast(if("+unlimited+", "+
+			o.idleSeconds()+", @@wait_timeout) AS unsigned)")
 	}
 	return statements
+}
+
+// closingMySQL returns the statement that restores the timeouts of openingMySQL, if there are any.
+func (o Options) closingMySQL() string {
+	if !o.limitsIdleTime(ServerMariaDB) {
+		return ""
+	}
+	restore := func(variable string) string {
+		return "SESSION " + variable + " = cast(coalesce(@coordd_" + variable + ", @@" + variable +
+			") AS unsigned), @coordd_" + variable + " = NULL"
+	}
+	last := doNothingMySQL
+	if o.limitsIdleTime(ServerMySQL) {
+		last = "SET " + restore("wait_timeout")
+	}
+	return inBlockMariaDB(" SET "+restore(idleWrite)+", "+restore(idleReadOnly)+";", last)
+}
+
+const doNothingMySQL = "DO 0"
+
+// inBlockMariaDB returns a statement that runs last, and in MariaDB other statements before it.
+func inBlockMariaDB(statements, last string) string {
+	return "/*M! BEGIN NOT ATOMIC" + statements + " */ " + last + " /*M! ; END */"
+}
+
+// restoreTimeouts keeps the timeouts of a transaction that has ended from applying to later uses of
+// its connection. Before the commit that would let a stopped holder keep the mark.
+func (g *Guard) restoreTimeouts(ctx context.Context, db DB) {
+	conn, ok := db.(*sql.Conn)
+	if !ok || g.mark.closing == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statementTimeout)
+	defer cancel()
+	// If this fails, the connection is broken and is not reused.
+	_, _ = conn.ExecContext(ctx, g.mark.closing)
 }
 
 // withoutTimeout returns the guard for a transaction that may be idle for any time.

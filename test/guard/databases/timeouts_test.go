@@ -60,6 +60,37 @@ func TestGoGuardEndsIdleHolder(t *testing.T) {
 	})
 }
 
+// The pool's next transaction may be unguarded, or have a guard with a longer timeout.
+func TestGoGuardLeavesNoTimeoutOnConnection(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
+		ctx, db, by := b.Context(), b.withoutTimeouts().db, fence(b, "accounts", 33)
+		b.must(b.marks.Enter(ctx, db, by))
+		b.must(b.marks.RunCurrent(ctx, db, by, add(1)))
+		b.wantStale(b.marks.Run(ctx, db, fence(b, "accounts", 32), add(1)), 33)
+		tx := b.begin(db)
+		for _, statement := range []string{"SELECT count(*) FROM accounts", plainWrite} {
+			execute(b.T, tx, statement)
+			time.Sleep(1500 * time.Millisecond)
+		}
+		b.must(tx.Commit())
+	})
+}
+
+// Advance must not move the savepoint by which Run recognizes its transaction.
+func TestAdvanceInSavepointOfRun(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
+		nested := fence(b, "nested", 34)
+		b.must(b.marks.Enter(b.Context(), b.db, nested))
+		work := func(ctx context.Context, tx *sql.Tx) error {
+			execute(b.T, tx, "SAVEPOINT s")
+			b.must(b.marks.Advance(ctx, tx, nested))
+			execute(b.T, tx, plainWrite, "RELEASE SAVEPOINT s")
+			return nil
+		}
+		b.must(b.marks.Run(b.Context(), b.db, fence(b, "accounts", 33), work))
+	})
+}
+
 func TestKeepHasNoTimeout(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
 		db, by := b.withoutTimeouts().db, fence(b, "accounts", 33)
@@ -126,7 +157,8 @@ func TestCallAndGoGuardKeepUsersTimeouts(t *testing.T) {
 				if c.set != "" {
 					execute(b.T, db, "SET SESSION "+c.set)
 				}
-				var during, after string
+				var before, during, after string
+				b.must(db.QueryRowContext(b.Context(), c.query).Scan(&before))
 				read := func(ctx context.Context, tx *sql.Tx) error {
 					return tx.QueryRowContext(ctx, c.query).Scan(&during)
 				}
@@ -137,7 +169,11 @@ func TestCallAndGoGuardKeepUsersTimeouts(t *testing.T) {
 					b.must(errors.Join(b.call(tx, "accounts", 33), read(b.Context(), tx), tx.Commit()))
 				}
 				b.must(db.QueryRowContext(b.Context(), c.query).Scan(&after))
-				if during != c.during || after != c.after {
+				wantAfter := c.after
+				if inGo {
+					wantAfter = before
+				}
+				if during != c.during || after != wantAfter {
 					b.Errorf("%+v, in Go: %v: got %q in the transaction and %q after it",
 						c, inGo, during, after)
 				}
