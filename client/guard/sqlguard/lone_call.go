@@ -27,6 +27,7 @@ const codePostgreSQL = `regexp_replace(lower(coalesce(current_query(), '')),
 // command number above 0 in a transaction that has written nothing shows that a write has begun.
 const noteCallPostgreSQL = `
   setting := set_config('coordd.call', message, true);
+  setting := set_config('coordd.command', cast(command AS text), true);
   IF NOT direct THEN
     setting := set_config('coordd.nested', message, true);
   ELSIF first_write AND command > 0 AND read_committed THEN
@@ -62,6 +63,9 @@ func (g *Guard) refuseCallInWritePostgreSQL() string {
 //
 // The locks of such a transaction show which tables it has used. Reads count only if they can have
 // followed the call, in a later statement of the message or of the user's function.
+//
+// A write whose error that function has caught leaves no lock, but has used up a command number.
+// Only another write shows the current number.
 func (g *Guard) checkCommitPostgreSQL() string {
 	return `CREATE OR REPLACE FUNCTION ` + g.helperName("_commit") + `() RETURNS trigger
 LANGUAGE plpgsql AS $$
@@ -70,6 +74,7 @@ DECLARE
   context text;
   code text;
   reads_count boolean;
+  command bigint;
 BEGIN
   IF current_setting('coordd.call', true) IS DISTINCT FROM message THEN
     RETURN NULL;
@@ -94,6 +99,15 @@ BEGIN
         AND relation NOT IN (SELECT indexrelid FROM pg_catalog.pg_index WHERE indrelid = TG_RELID)
         AND mode <> 'SIReadLock'
         AND (reads_count OR mode NOT IN ('AccessShareLock', 'RowShareLock'))) THEN
+    IF current_setting('coordd.nested', true) = message
+        AND has_table_privilege(TG_RELID, 'UPDATE') THEN
+      EXECUTE concat('UPDATE ', cast(TG_RELID AS regclass), ' SET advances = advances',
+        ' WHERE name = ', quote_literal(NEW.name),
+        ' RETURNING cast(cast(cmin AS text) AS bigint)') INTO command;
+      IF command > cast(current_setting('coordd.command') AS bigint) + 1 THEN
+        RETURN NULL;
+      END IF;
+    END IF;
     RAISE '` + loneCallMessage + `'
       USING ERRCODE = '` + LoneCallSQLState + `';
   END IF;

@@ -53,6 +53,8 @@ var userRoutines = map[sqlguard.Dialect][]string{
 			"PERFORM coordd_fence('accounts', 34); END $$",
 		"CREATE FUNCTION strict_wrapper() RETURNS void LANGUAGE sql AS $$" + plainCall +
 			"; SET CONSTRAINTS ALL IMMEDIATE$$",
+		"CREATE FUNCTION insert_once() RETURNS void LANGUAGE plpgsql AS $$ BEGIN PERFORM wrapper(); " +
+			"BEGIN INSERT INTO accounts VALUES (1, 0); EXCEPTION WHEN unique_violation THEN END; END $$",
 		"CREATE PROCEDURE payment() LANGUAGE plpgsql AS $$ BEGIN PERFORM wrapper(); COMMIT; " +
 			"PERFORM wrapper(); " + plainWrite + "; COMMIT; END $$",
 	},
@@ -79,6 +81,7 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 				"SELECT coordd_fence('account' || id, 34) FROM accounts",
 				"SELECT * FROM (" + plainCall + ") AS s LIMIT 2",
 				"WITH f AS (" + plainCall + ") SELECT * FROM f", "SELECT wrapper()",
+				"SELECT wrapper(), coordd_fence('other', 34)",
 				"DO $$ BEGIN FOR i IN 1..2 LOOP PERFORM coordd_fence('accounts', 34); END LOOP; END; $$",
 			}
 		}
@@ -153,6 +156,7 @@ func TestCorrectCallsAreNotRefused(t *testing.T) {
 			uses = append(uses, [][]string{
 				{call + "; " + plainWrite}, {call + "; SELECT * FROM accounts"}, {"SELECT look()"},
 				{noRows + "; " + call + "; " + plainWrite}, {call + ", pay()"},
+				{"SELECT insert_once()"},
 				{"BEGIN; " + call + "; COMMIT"}, {"BEGIN", call + "; -- it's größer\nEND"},
 				{"BEGIN", noRows, "WITH f AS (" + other + ") SELECT * FROM f", "COMMIT"},
 				{call + strings.Repeat(" ", 40000) + "; " + plainWrite},
