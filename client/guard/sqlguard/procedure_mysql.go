@@ -139,9 +139,7 @@ const lateCallMessage = refusal +
 
 // refuseLevelMySQL returns the statements that set the variable refused if the level is REPEATABLE
 // READ. Variables show only the session's level. The Performance Schema, if it is readable, shows
-// the transaction's own, and by the released savepoints whether it has made a call before. At a
-// level of its own, only a later call that could take the snapshot is refused. A first call usually
-// follows a read, which has taken the snapshot already.
+// the transaction's own.
 //
 // MariaDB parses MySQL's procedure too, and lacks its variable before version 11.1, so it reads
 // that name as a string.
@@ -156,13 +154,9 @@ func (g *Guard) refuseLevelMySQL(server Server) string {
 	return `
     SET refused = ` + level + ` = 'REPEATABLE-READ';
     IF no_snapshot IS NOT TRUE THEN BEGIN
-      DECLARE current_event bigint;
       DECLARE EXIT HANDLER FOR 1142, 1683, 3182 BEGIN END;
-      SELECT coalesce(max(isolation_level = 'REPEATABLE READ' AND (refused OR
-            number_of_release_savepoint > 2 AND NOT event_id <=> @coordd_has_read)), refused),
-          max(event_id) INTO refused, current_event
+      SELECT coalesce(max(isolation_level = 'REPEATABLE READ'), refused) INTO refused
         FROM performance_schema.events_transactions_current
         WHERE thread_id = ps_current_thread_id() AND state = 'ACTIVE';
-      SET @coordd_has_read = if(refused, NULL, current_event);
     END; END IF;`
 }

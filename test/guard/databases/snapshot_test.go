@@ -35,7 +35,7 @@ func TestEarlierReadLosesNoUpdate(t *testing.T) {
 			switch {
 			case err == nil:
 				b.must(errors.Join(add(1)(b.Context(), tx), tx.Commit()))
-			case !isConflict(err) || b.engine.isolation == sql.LevelReadCommitted:
+			case !isConflict(err) && !refusesLevel(err) || b.engine.isolation == sql.LevelReadCommitted:
 				b.Fatal(err)
 			default:
 				b.must(tx.Rollback())
@@ -50,6 +50,9 @@ func TestEarlierReadLosesNoUpdate(t *testing.T) {
 
 func TestEarlierReadPassesIfItsSnapshotIsCurrent(t *testing.T) {
 	eachFunction(t, sqlguard.Options{}, func(b *bench) {
+		if b.engine.name == "MySQL/"+sql.LevelRepeatableRead.String() {
+			return // see TestLaterCallTakesNoSnapshotOrIsRefused
+		}
 		b.must(b.depositByCall("accounts", 33))
 		tx := b.begin(b.db)
 		b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM accounts").Scan(new(int)))
@@ -63,8 +66,8 @@ func TestEarlierReadPassesIfItsSnapshotIsCurrent(t *testing.T) {
 // MySQL lets a transaction continue after an error. That must not make its snapshot acceptable.
 func TestRepeatedCallRefusesOldSnapshotAgain(t *testing.T) {
 	eachProcedure(t, func(b *bench, p procedure) {
-		if p.serverChecks {
-			return // its error ends the transaction
+		if p.serverChecks || p.seesLevel {
+			return // the error ends the transaction, or does not depend on the snapshot
 		}
 		b.must(b.depositByCall("accounts", 32))
 		tx := b.beginAt(ownRepeatableRead)
@@ -172,14 +175,18 @@ func TestLaterCallTakesNoSnapshotOrIsRefused(t *testing.T) {
 			case l == ownRepeatableRead:
 				continue // the limit that docs/reference/mysql-guard.md describes
 			}
-			tx := b.beginAt(l)
-			execute(b.T, tx, mySQLCall, plainWrite)
-			err := b.call(tx, "nested", 35)
-			if refusesLevel(err) != refused || !refused && err != nil {
-				b.Errorf("%+v: got %v, want a refusal: %v", l, err, refused)
-			}
-			if !b.seesLaterPayment(tx) {
-				b.Errorf("%+v: the call took a snapshot", l)
+			for _, before := range [][]string{
+				{mySQLCall, plainWrite}, {plainWrite}, {"SELECT id FROM accounts FOR UPDATE"},
+			} {
+				tx := b.beginAt(l)
+				execute(b.T, tx, before...)
+				err := b.call(tx, "nested", 35)
+				if refusesLevel(err) != refused || !refused && err != nil {
+					b.Errorf("%+v, after %q: got %v, want a refusal: %v", l, before, err, refused)
+				}
+				if !b.seesLaterPayment(tx) {
+					b.Errorf("%+v, after %q: the call took a snapshot", l, before)
+				}
 			}
 		}
 	})
