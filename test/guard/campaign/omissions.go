@@ -53,10 +53,10 @@ var Omissions = []Omission{
 		tx = next
 		_, _ = tx.ExecContext(ctx, "SELECT "+setLabel)
 	}`),
-	without("the call checks its snapshot", "mariadb", sqlPackage, "Guard.functionMySQL",
-		`case snapshotCheckServer:`, `case "never":`),
-	without("the call checks its snapshot", "mysql", sqlPackage, "Guard.functionMySQL",
-		`" AND "+snapshotIsCurrent`, `""`),
+	without("the call checks its snapshot", "mariadb", sqlPackage, "Guard.guardMySQL",
+		`"SET STATEMENT innodb_snapshot_isolation = ON FOR\n  "`, `""`),
+	without("the call checks its snapshot", "mysql", sqlPackage, "Guard.guardMySQL",
+		`g.snapshotStepsMySQL(server)`, `snapshotSteps{}`),
 	without("a trigger checks the transaction", "postgresql", sqlPackage, "Guard.requireMark",
 		`missing[0]`, `"false"`),
 	without("each advance is a change", "mariadb", sqlPackage, "markStatements",
