@@ -128,7 +128,8 @@ func (g *Guard) Advance(ctx context.Context, tx *sql.Tx, fence guard.Fence) erro
 		}
 		return err
 	}
-	return g.options.Verify.Explain(ctx, admission{g.mark.openingOutside, advance}.each(ctx, tx, fence))
+	err := admission{g.mark.openingOutside, advance}.each(ctx, tx, fence)
+	return g.options.Verify.Explain(ctx, err)
 }
 
 // eachName calls do for each name of a fence in the order of guard.Fence.Split, up to the first
