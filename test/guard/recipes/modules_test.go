@@ -117,7 +117,6 @@ func TestDependencyConflictRemedies(t *testing.T) {
 	}{
 		{"consul/api@v1.34.5", "consul/api", remedies[0]},
 		{"serf@v0.10.4", "serf/serf", remedies[0]},
-		{"raft-boltdb/v2@v2.3.1", "raft-boltdb/v2", remedies[1]},
 		{"raft-wal@v0.4.2", "raft-wal", remedies[1]},
 	} {
 		t.Run(c.module, func(t *testing.T) {
