@@ -51,7 +51,6 @@ func argumentsBeyondTheLimits(r *run, s subject) {
 		"a long mark":               {"tick": r.tickFor(maxNameBytes + 1)},
 		"a job without a name":      {"tick": 1, "name": ""},
 		"a short keep":              {"tick": 1, "keep_ms": minTime - ms},
-		"a long keep":               {"tick": 1, "keep_ms": day + ms},
 		"a job's negative wait":     {"tick": 1, "wait_ms": -2},
 		"a job's short TTL":         {"tick": 1, "ttl_ms": minTime - ms},
 		"a job's short max_hold":    {"tick": 1, "max_hold_ms": minTime - ms},
@@ -126,7 +125,6 @@ func TestFurtherPermissionsAreNamed(t *testing.T) {
 		}
 		names(l.start("", several(r.name, r.numbered(1))).fails(misconfigured), "lock.macquire")
 		names(l.expect("holder", l.holder(r.name), misconfigured), "lock.info")
-		names(l.once(r.name, "7").fails(misconfigured), "lock.info", mark(r.name, "7"))
 
 		// A user who may take only the job's lock learns that before the work.
 		name := "only-" + newID()

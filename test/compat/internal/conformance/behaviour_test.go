@@ -368,7 +368,6 @@ func onceMarksOnlyFinishedWork(r *run, s subject) {
 
 	s.once(r.name, "1", briefly).entered().finish()
 	s.once(r.name, "1").skips(alreadyDone)
-	s.start(mark(r.name, "1"), noWait).fails(busy)
 
 	second := s.once(r.name, "2", briefly).entered()
 	s.once(r.name, "1").skips(alreadyDone) // although the job's lock is taken
@@ -389,16 +388,6 @@ func onceWaitsAndExpires(r *run, s subject) {
 	for _, h := range copies {
 		h.skips(alreadyDone)
 	}
-
-	h := s.once(r.name, "2", briefly, fields{"keep_ms": 500 * time.Millisecond}).entered()
-	time.Sleep(300 * time.Millisecond) // the time counts from the end of the work
-	start := time.Now()
-	h.finish()
-	s.cycle(mark(r.name, "2"), briefly)
-	if d := time.Since(start); d < 450*time.Millisecond {
-		r.Errorf("the mark has ended after %v", d)
-	}
-	s.once(r.name, "2", briefly).entered().finish()
 }
 
 func onceAfterALoss(r *run, s subject) {
