@@ -151,6 +151,7 @@ func goldenLog(t *testing.T) []byte {
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
 	s.seal(command.RaiseTokens{Above: 22_000_000_000_000}, command.TokenInfo{})
+	s.seal(command.Outages{TotalMilliseconds: 7})
 	s.fillPolicyTables()
 	s.fillMoveTable()
 	s.fillHoldTables()
