@@ -4,3 +4,15 @@ CREATE TABLE IF NOT EXISTS accounts (
 );
 INSERT INTO accounts VALUES (1, 100), (2, 100) ON CONFLICT DO NOTHING;
 CREATE TABLE IF NOT EXISTS reports (id serial PRIMARY KEY, token bigint NOT NULL);
+
+-- A producer inserts a message with part = pool.partition(key), in the transaction of its change.
+CREATE TABLE IF NOT EXISTS outbox (
+  id bigserial PRIMARY KEY, part int NOT NULL, payload text NOT NULL
+);
+CREATE INDEX IF NOT EXISTS outbox_by_part ON outbox (part, id);
+-- This table stands for the destination of the messages.
+CREATE TABLE IF NOT EXISTS published (
+  position bigserial PRIMARY KEY, id bigint NOT NULL, payload text NOT NULL, token bigint NOT NULL
+);
+
+CREATE TABLE IF NOT EXISTS counters (key text PRIMARY KEY, value bigint NOT NULL);
