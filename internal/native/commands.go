@@ -116,7 +116,9 @@ func DemandOf(name string, argv [][]byte) Demand {
 	demand := Demand{Requests: 1}
 	switch commands[name].effect {
 	case givesBack:
-		return Demand{}
+		if name != "POOL.SYNC" || syncHasReport(argv) {
+			return Demand{}
+		}
 	case addsSession:
 		demand.Sessions = 1
 	case addsLock:

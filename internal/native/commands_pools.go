@@ -62,6 +62,14 @@ var poolCommands = map[string]spec{
 		"Adds a worker to a pool for the life of a session. Repeating the command updates the " +
 			"worker's options.",
 	},
+	"POOL.SYNC": {
+		-6, roleUser, givesBack, fastWrite, poolName, parsePoolSync,
+		"name worker SESSION id secret [BASIC] [REPORT n [STARTED] [LEAVING] [CRASHED] [UNHEALTHY " +
+			"reason] [FAILING count] [RELEASED count partition token ...] [READY count partition " +
+			"token ...] [LOAD count partition load ...]]",
+		"Applies a worker's report, and returns its assignment. On RESP3, a push follows when that " +
+			"changes.",
+	},
 	"POOL.LEAVE": {
 		-6, roleUser, givesBack, fastWrite, poolName, plain(LeavePool),
 		"name worker SESSION id secret [RESTART ms]",

@@ -48,11 +48,16 @@ func readyPartitions(argv [][]byte) (command.Op, *command.Reply) {
 // reportLoads reads POOL.REPORT.
 func reportLoads(argv [][]byte) (command.Op, *command.Reply) {
 	o, member := poolMember("POOL.REPORT", argv)
-	op, pairs := command.PoolReport{Member: member}, o.left
+	pairs := o.left
 	if len(pairs)%2 != 0 || len(pairs)/2 > command.MaxReleases {
 		o.fail(errorf("POOL.REPORT takes at most %d pairs of a partition and its load",
 			command.MaxReleases))
 	}
+	return command.PoolReport{Member: member, Loads: o.loadPairs(pairs)}, o.problem()
+}
+
+// loadPairs parses an even number of arguments as pairs of a partition and its load.
+func (o *options) loadPairs(pairs [][]byte) (loads []command.PartitionLoad) {
 	for ; len(pairs) > 0 && !o.failed; pairs = pairs[2:] {
 		partition := o.partition(pairs[0])
 		load, err := strconv.ParseUint(string(pairs[1]), 10, 64)
@@ -60,9 +65,9 @@ func reportLoads(argv [][]byte) (command.Op, *command.Reply) {
 			o.fail(errorf("%q is not a load; give a whole number from 0 to %d", clipped(pairs[1]),
 				uint64(command.MaxPartitionLoad)))
 		}
-		op.Loads = append(op.Loads, command.PartitionLoad{Partition: partition, Load: load})
+		loads = append(loads, command.PartitionLoad{Partition: partition, Load: load})
 	}
-	return op, o.problem()
+	return loads
 }
 
 // parseOwner parses POOL.OWNER, which returns the fields of POOL.EXPLAIN that routing needs.

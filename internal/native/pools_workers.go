@@ -80,12 +80,17 @@ func AcknowledgePartitions(argv [][]byte) (command.Op, *command.Reply) {
 }
 
 // partitionTokens reads the remaining arguments as pairs of a partition and its token.
-func (o *options) partitionTokens() (list []command.Release) {
+func (o *options) partitionTokens() []command.Release {
 	pairs := o.left
 	if len(pairs)%2 != 0 || len(pairs)/2 > command.MaxReleases {
 		o.fail(errorf("%s takes pairs of a partition and its token, %d at most", o.command,
 			command.MaxReleases))
 	}
+	return o.tokenPairs(pairs)
+}
+
+// tokenPairs parses an even number of arguments as pairs of a partition and its token.
+func (o *options) tokenPairs(pairs [][]byte) (list []command.Release) {
 	for ; len(pairs) > 0 && !o.failed; pairs = pairs[2:] {
 		partition := o.partition(pairs[0])
 		token, err := strconv.ParseUint(string(pairs[1]), 10, 64)

@@ -38,7 +38,12 @@ func (a *Account) HearsAllOf(pattern string) bool {
 }
 
 // Runs reports whether the account may run a command, in lower case.
-func (a *Account) Runs(name string) bool { return a.permissions.Commands.Has(name) }
+func (a *Account) Runs(name string) bool {
+	commands := a.permissions.Commands
+	// POOL.SYNC combines commands, and a list of those stays enough for a worker.
+	return commands.Has(name) || name == "pool.sync" &&
+		commands.Has("pool.join") && commands.Has("pool.assignment") && commands.Has("pool.ack")
+}
 
 // RunsNested is Runs for a command in a script or a transaction.
 func (a *Account) RunsNested(name string) bool { return a.permissions.Commands.HasNested(name) }

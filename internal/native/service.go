@@ -45,6 +45,7 @@ type Service struct {
 	ledger        *ledger
 	changes       changeListeners
 	tableReads    tableReads
+	assignments   assignmentTrackers
 	feeds         sync.Map // the keys are the results of NewFeed
 	pollFeed      *Feed
 	inspector     inspection.Node

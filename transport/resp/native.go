@@ -22,6 +22,7 @@ func nativeRows() (rows []*row) {
 	handlers := map[string]handler{
 		"EVENTS.SUBSCRIBE":   (*connection).subscribeEvents,
 		"EVENTS.UNSUBSCRIBE": (*connection).unsubscribeEvents,
+		"POOL.SYNC":          (*connection).syncPool,
 		"POOL.WATCH":         (*connection).watchPool,
 		"POOL.UNWATCH":       (*connection).unwatchPool,
 		"COORDD.TRANSFER":    (*connection).transfer,
