@@ -6,6 +6,19 @@
             held.check(1)  # raises LockLost unless the lock is safe for one more second
             write(item, held.token)
 
+It waits in the lock's queue, renews in the background, moves to another node if one fails, and
+releases the lock even after an exception. Threads may share the Coordd object.
+
+- A lost lock does not interrupt your code. Call held.check before each step, with the longest time
+  that the step can take, or read held.lost. Choose a ttl of at least four times that time. Unlike
+  the block of the package coordd, this one raises no error of its own at its end.
+- After wait seconds, lock raises LockBusy, or Unavailable if it cannot reach the cluster. A standby
+  passes wait=math.inf. The logger "coordd" warns of each node that fails.
+- A wrong password, an untrusted certificate or a wrong path raises CoorddError at once. A wrong
+  host or port looks like a cluster that has not started yet, so lock warns and keeps trying.
+- For a deployed cluster, use https URLs, and pass user, password and
+  tls=ssl.create_default_context(cafile="ca.pem") to Coordd.
+
 Each block has its own session. Closing that session ends the wait or the hold, and a request that
 arrives later has no effect. Every request can therefore be repeated at any node.
 """
