@@ -94,14 +94,14 @@ func cutWrites(line string) (rest string, writes recent.Writes, err error) {
 		return rest, recent.Writes{}, nil
 	}
 	rest, current := strings.CutPrefix(line, magic)
-	last := strings.LastIndexByte(rest, ' ')
-	if !current || last < 0 {
+	rest, last, found := strings.CutLast(rest, " ")
+	if !current || !found {
 		return "", recent.Writes{}, notGuarded()
 	}
-	if writes, err = recent.Parse(rest[last+1:]); err != nil {
+	if writes, err = recent.Parse(last); err != nil {
 		return "", recent.Writes{}, fmt.Errorf("%w: %w", ErrNotGuarded, err)
 	}
-	return rest[:last], writes, nil
+	return rest, writes, nil
 }
 
 // Next is the write that replaces what was read, by the rule "not older than seen". It returns a

@@ -2,9 +2,7 @@ package replyformat
 
 import (
 	"bytes"
-	"encoding/json"
-	"math"
-	"strconv"
+	"encoding/json/jsontext"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -12,74 +10,59 @@ import (
 // JSON writes a value as one line of JSON. An error becomes {"error": "…"}, nil becomes null, and bytes that are not UTF-8 become the
 // replacement character, since JSON has no other bytes. The members of an object keep the order of the reply.
 func JSON(value wire.Value) []byte {
-	return append(appendJSON(nil, value), '\n')
+	var out bytes.Buffer
+	// With these options, no token that writeJSON writes can be refused.
+	writeJSON(jsontext.NewEncoder(&out, jsontext.AllowInvalidUTF8(true),
+		jsontext.AllowDuplicateNames(true), jsontext.EscapeForJS(true)), value)
+	return out.Bytes()
 }
 
-func appendJSON(to []byte, value wire.Value) []byte {
+func writeJSON(out *jsontext.Encoder, value wire.Value) {
+	write := func(tokens ...jsontext.Token) {
+		for _, token := range tokens {
+			_ = out.WriteToken(token)
+		}
+	}
+	text := jsontext.String(string(value.Text))
 	switch value.Type {
 	case wire.Nil:
-		return append(to, "null"...)
+		write(jsontext.Null)
 	case wire.Error:
-		to = appendString(append(to, `{"error":`...), value.Text)
-		return append(to, '}')
+		write(jsontext.BeginObject, jsontext.String("error"), text, jsontext.EndObject)
 	case wire.Integer:
-		return strconv.AppendInt(to, value.Integer, 10)
+		write(jsontext.Int(value.Integer))
 	case wire.Boolean:
-		return strconv.AppendBool(to, value.Integer != 0)
+		write(jsontext.Bool(value.Integer != 0))
 	case wire.Double:
-		if math.IsInf(value.Double, 0) || math.IsNaN(value.Double) {
-			return appendString(to, []byte(number(value.Double)))
-		}
-		return append(to, number(value.Double)...)
+		writeNumber(out, number(value.Double))
 	case wire.BigNumber:
-		if !json.Valid(value.Text) { // leading zeros
-			return appendString(to, value.Text)
-		}
-		return append(to, value.Text...)
+		writeNumber(out, string(value.Text))
 	case wire.Array, wire.Set, wire.Push:
-		return appendList(to, value.Elements)
+		write(jsontext.BeginArray)
+		for _, element := range value.Elements {
+			writeJSON(out, element)
+		}
+		write(jsontext.EndArray)
 	case wire.Map:
-		return appendObject(to, value.Elements)
+		write(jsontext.BeginObject)
+		for i := 0; i+1 < len(value.Elements); i += 2 {
+			write(jsontext.String(string(keyText(value.Elements[i]))))
+			writeJSON(out, value.Elements[i+1])
+		}
+		write(jsontext.EndObject)
+	default:
+		write(text)
 	}
-	return appendString(to, value.Text)
 }
 
-func appendList(to []byte, elements []wire.Value) []byte {
-	to = append(to, '[')
-	for i, element := range elements {
-		if i > 0 {
-			to = append(to, ',')
-		}
-		to = appendJSON(to, element)
+// writeNumber writes a string for a number that JSON lacks, such as inf or one with leading zeros.
+func writeNumber(out *jsontext.Encoder, text string) {
+	if out.WriteValue(jsontext.Value(text)) != nil {
+		_ = out.WriteToken(jsontext.String(text))
 	}
-	return append(to, ']')
-}
-
-func appendObject(to []byte, elements []wire.Value) []byte {
-	to = append(to, '{')
-	for i := 0; i+1 < len(elements); i += 2 {
-		if i > 0 {
-			to = append(to, ',')
-		}
-		to = appendString(to, keyText(elements[i]))
-		to = append(to, ':')
-		to = appendJSON(to, elements[i+1])
-	}
-	return append(to, '}')
 }
 
 // keyText is a map's key as text, since JSON knows no other keys.
 func keyText(key wire.Value) []byte {
 	return bytes.TrimSuffix(Raw(key), []byte{'\n'})
-}
-
-// appendString writes a JSON string without the escapes that are only for web pages.
-func appendString(to, text []byte) []byte {
-	var out bytes.Buffer
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(string(text)); err != nil {
-		return append(to, `""`...) // cannot happen: every string encodes
-	}
-	return append(to, bytes.TrimSuffix(out.Bytes(), []byte{'\n'})...)
 }

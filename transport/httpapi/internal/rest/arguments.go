@@ -1,11 +1,13 @@
 package rest
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -125,44 +127,38 @@ func (r *route) read(w http.ResponseWriter, request *http.Request, path argument
 	return g, p
 }
 
+// bodyOptions keep numbers as text, because a token does not fit into a float64. An escape of half
+// a surrogate pair, as from a string that JavaScript has cut, becomes U+FFFD.
+var bodyOptions = jsonv2.JoinOptions(
+	jsontext.AllowInvalidUTF8(true),
+	jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(func(d *jsontext.Decoder, value *any) error {
+		if d.PeekKind() == jsontext.KindNumber {
+			*value = json.Number("")
+		}
+		return errors.ErrUnsupported // continues with the default decoding
+	})),
+)
+
 // readBody reads one JSON object, and refuses fields that are unknown or stand there twice.
 func (r *route) readBody(raw []byte) (map[string]any, *problem) {
-	malformed := func(err error) *problem {
-		return ofCode(command.CodeGeneric, "the body is not one JSON object: %v", err)
+	malformed := func(reason any) *problem {
+		return ofCode(command.CodeGeneric, "the body is not one JSON object: %v", reason)
 	}
 	if !utf8.Valid(raw) {
-		return nil, malformed(errors.New("it is not UTF-8"))
+		return nil, malformed("it is not UTF-8")
 	}
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	decoder.UseNumber()
-	if begin, err := decoder.Token(); err != nil || begin != json.Delim('{') {
-		return nil, malformed(errors.Join(errors.New("it does not begin with {"), err))
+	if jsontext.Value(raw).Kind() != jsontext.KindBeginObject {
+		return nil, malformed("it does not begin with {")
 	}
-	body := map[string]any{}
-	for decoder.More() {
-		key, err := decoder.Token()
-		if err != nil {
-			return nil, malformed(err)
-		}
-		name := key.(string) // what stands before a colon is a string, or Token fails
+	var body map[string]any
+	if err := jsonv2.Unmarshal(raw, &body, bodyOptions); err != nil {
+		return nil, malformed(err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(body)) {
 		if r.field(name, inBody) == nil {
 			return nil, ofCode(command.CodeGeneric, "unknown field %q; this request accepts %s",
 				clipped(name), r.fieldNames(inBody))
 		}
-		if _, twice := body[name]; twice {
-			return nil, ofCode(command.CodeGeneric, "%q is given twice", name)
-		}
-		var value any
-		if err := decoder.Decode(&value); err != nil {
-			return nil, malformed(err)
-		}
-		body[name] = value
-	}
-	if _, err := decoder.Token(); err != nil {
-		return nil, malformed(err)
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed(errors.New("more data follows the object"))
 	}
 	return body, nil
 }

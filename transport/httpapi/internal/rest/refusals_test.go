@@ -178,8 +178,8 @@ func TestMalformedRequests(t *testing.T) {
 	const path = "/v1/locks/job/acquire"
 	for body, says := range map[string]string{
 		``: "does not begin with {", `[]`: "does not begin with {", `{`: "not one JSON object",
-		`{"ttl_ms":5000} {}`: "more data follows", `{"ttl_ms":5000,}`: "not one JSON object",
-		`{"ttl":5000}`: `unknown field "ttl"`, `{"ttl_ms":5000,"ttl_ms":6000}`: "is given twice",
+		`{"ttl_ms":5000} {}`: "after top-level value", `{"ttl_ms":5000,}`: "not one JSON object",
+		`{"ttl":5000}`: `unknown field "ttl"`, `{"ttl_ms":5000,"ttl_ms":6000}`: "duplicate",
 		`{"ttl_ms":"5000"}`: "ttl_ms must be a whole number", `{"ttl_ms":null}`: "give exactly one of",
 		`{"ttl_ms":5000,"async":"yes"}`:       "async must be true or false",
 		`{"ttl_ms":5000,"mode":"half"}`:       "mode must be one of exclusive, shared",
