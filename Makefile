@@ -48,7 +48,7 @@ repeat: ## run the tests that are new or changed since BASE (HEAD), COUNT (100) 
 
 .PHONY: race
 race: ## run the short tests under the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -short -cpu 1 ./...
+	GORACE=atexit_sleep_ms=0 go test -race -short ./...
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZ_TIME (5m)

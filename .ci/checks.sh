@@ -40,24 +40,14 @@ integration_tests() {
 
 # race_tests PATTERN FLAG... runs the short tests of the packages that match. It leaves out those
 # that are slow because of their size rather than their concurrency.
-#
-# Packages whose tests use synctest run on one thread each. The timers of a bubble share one context
-# of the race detector, which crashes when two threads use it (golang/go#78156). The detector
-# compares accesses by their synchronization, so it still finds races.
 race_tests() {
   local large='^Test(Collections.*AtTheLimit|ManyReadersEndTogether|DeadlocksAreThose.*|PoolLimits'
   large+='|PeakKeepsUsefulWorkAndEnds|SlowClusterIsNotTakenForOverloaded'
   large+='|S11_Every.*|I[0-9]+_.*|PipelinesWithLargeAnswers.*|FollowerCatchesUpOverSlowLink)$'
   local -a packages flags=(-race -vet=off -short -skip "$large" "${@:2}")
-  local listed status=0
   export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 # by default, each process sleeps a second at exit
-  listed=$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
-    awk -v wanted="$1" '$1 ~ wanted && $1 !~ /internal\/tidy$/')
-  mapfile -t packages < <(awk '!/testing\/synctest/ { print $1 }' <<<"$listed")
-  go_test . "${flags[@]}" "${packages[@]}" || status=$?
-  mapfile -t packages < <(awk '/testing\/synctest/ { print $1 }' <<<"$listed")
-  go_test . "${flags[@]}" -cpu 1 -parallel 1 "${packages[@]}" || status=$?
-  return "$status"
+  mapfile -t packages < <(go list ./... | grep -E "$1" | grep -v 'internal/tidy$')
+  go_test . "${flags[@]}" "${packages[@]}"
 }
 
 # check_format checks the working tree, which may have new files and lack deleted ones.

@@ -118,6 +118,7 @@ prepare() {
   export COORDD_TEST_BINARIES=$scratch/binaries # see internal/testkit/localcluster/build.go
   mkdir "$logs" "$COORDD_TEST_BINARIES"
   PATH=$(go env GOPATH)/coordd-tools/bin:$PATH:/usr/sbin:/sbin
+  export COORDD_TEST_ALL_CASES=1 # see internal/testkit/testsize/sample.go
   export PIP_COMPILE=0 # compiling everything that pip installs would take a minute
   # With -trimpath, the build cache serves every checkout, also those of released commits. The
   # released programs are built without cgo, and so is everything here except the race detector.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client/internal/conn"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 var (
@@ -38,7 +39,7 @@ func TestPeakKeepsUsefulWorkAndEnds(t *testing.T) {
 		{30, 2, 2, time.Second, 0},
 		{1500, 1, 2, 300 * time.Millisecond, 0},
 	} {
-		t.Run(fmt.Sprint(test), func(t *testing.T) {
+		testsize.Sample(t, fmt.Sprint(test), func(t *testing.T) {
 			if testing.Short() && test.capacity > 1000 {
 				t.Skip("too slow for the race detector")
 			}
@@ -85,7 +86,7 @@ func TestSlowClusterIsNotTakenForOverloaded(t *testing.T) {
 		latency := 2*(test.after.sync+test.after.jitter) + test.after.link
 		for _, timeout := range []time.Duration{0, latency * 5 / 4, 3 * latency} {
 			for _, rate := range []int{2, 20, 200} {
-				t.Run(fmt.Sprint(name, "/", timeout, "/", rate), func(t *testing.T) {
+				testsize.Sample(t, fmt.Sprint(name, "/", timeout, "/", rate), func(t *testing.T) {
 					withLoadedCluster(t, test.before, 1, func(t *testing.T, c *loadedCluster) {
 						c.offer(rate, 2*time.Second, timeout)
 						c.setTiming(test.after)

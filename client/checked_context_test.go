@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // contextUser calls f once, with a context that the package gives to work under a lock.
@@ -102,7 +103,7 @@ func TestContextReportsPassedDeadlineAtOnce(t *testing.T) {
 	}
 	for name, use := range contextUsers {
 		for question, hasEnded := range questions {
-			t.Run(name+"/"+question, func(t *testing.T) {
+			testsize.Sample(t, name+"/"+question, func(t *testing.T) {
 				t.Parallel()
 				withLocker(t, func(t *testing.T, l *lockerTest) {
 					l.start(featureUser)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // bufferedLinks connects one client to the nodes through buffers, as TCP does: a write succeeds
@@ -64,6 +65,18 @@ func (l *bufferedLinks) dial(ctx context.Context, endpoint string) (net.Conn, er
 		_, _ = io.Copy(io.Discard, node)
 	}()
 	return ours, nil
+}
+
+// awaitDelays lets the goroutines of closed connections end, which a bubble requires.
+func (l *bufferedLinks) awaitDelays() {
+	var longest time.Duration
+	l.change(func() {
+		for _, until := range l.stalled {
+			longest = max(longest, time.Until(until))
+		}
+		longest += l.late
+	})
+	time.Sleep(longest + time.Second)
 }
 
 func (l *bufferedLinks) change(f func()) {
@@ -129,7 +142,7 @@ func withQueue(t *testing.T, wait waitFunc, test func(*queueTest)) {
 	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
 		q := &queueTest{faultTest: f, node: result(strconv.Atoi(f.follower))}
 		q.link = &bufferedLinks{nodes: f.served, stalled: map[string]time.Time{}}
-		defer time.Sleep(time.Minute) // for the delays of the links
+		defer q.link.awaitDelays()
 		q.waiting = f.clientWith(func(o *client.Options) {
 			o.Endpoints = []string{f.follower, strconv.Itoa((q.node + 1) % 3)}
 			o.IgnoreLeader, o.Dialer = true, q.link.dial
@@ -193,7 +206,7 @@ func TestDeadWaiterLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	for kind, wait := range waitKinds {
 		for _, moved := range []bool{false, true} {
-			t.Run(kind+"/moved="+strconv.FormatBool(moved), func(t *testing.T) {
+			testsize.Sample(t, kind+"/moved="+strconv.FormatBool(moved), func(t *testing.T) {
 				withQueue(t, wait, func(q *queueTest) {
 					if moved {
 						q.kill(q.node)
@@ -221,7 +234,7 @@ func TestLiveWaiterKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	for name, fault := range nodeFaults {
 		for _, kind := range []string{"reentrant", "multi"} {
-			t.Run(name+"/"+kind, func(t *testing.T) {
+			testsize.Sample(t, name+"/"+kind, func(t *testing.T) {
 				withQueue(t, waitKinds[kind], func(q *queueTest) {
 					fault(q)
 					time.Sleep(30 * time.Second)
@@ -237,7 +250,7 @@ func TestWaitContinuesAfterBalancerClosesConnection(t *testing.T) {
 	t.Parallel()
 	for kind, wait := range waitKinds {
 		for _, isLate := range []bool{false, true} {
-			t.Run(kind+"/late="+strconv.FormatBool(isLate), func(t *testing.T) {
+			testsize.Sample(t, kind+"/late="+strconv.FormatBool(isLate), func(t *testing.T) {
 				withQueue(t, wait, func(q *queueTest) {
 					q.link.change(func() {
 						if next := strconv.Itoa((q.node + 1) % 3); isLate {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestDocsExamplesWaitForARival(t *testing.T) {
@@ -30,7 +31,7 @@ func TestDocsExamplesWaitForARival(t *testing.T) {
 		return reportOnce(ctx, l, time.Now())
 	}}
 	for name, example := range examples {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes := clienttest.Start(t)
 				example.waitsForRival(t, nodes.Session(), nodes.Locker())

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -319,7 +320,7 @@ var harmlessWrites = map[string]func(*lateCopy){
 func TestLateCopyIsHarmless(t *testing.T) {
 	t.Parallel()
 	for name, operation := range harmlessWrites {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			withLateCopy(t, func(k *lateCopy) {
 				operation(k)
 				before := k.state()
@@ -422,7 +423,7 @@ var poolWrites = map[string]func(*lateCopy){
 func TestLateCopyOfPoolCommandIsHarmless(t *testing.T) {
 	t.Parallel()
 	for name, operation := range poolWrites {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			withLateCopy(t, func(k *lateCopy) {
 				operation(k)
 				before := k.state()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 const (
@@ -260,7 +261,7 @@ func TestS31_LifecycleOfLocksElectionsAndWorkers(t *testing.T) {
 			if kindName == "worker" && want.worker != (span{}) {
 				want.next = want.worker
 			}
-			t.Run(kindName+"/"+name, func(t *testing.T) {
+			testsize.Sample(t, kindName+"/"+name, func(t *testing.T) {
 				withLifecycle(t, kind, want.reserve, func(_ *testing.T, c *lifecycle) {
 					defer c.run()()
 					<-c.started

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
@@ -35,7 +36,7 @@ const (
 func TestSessionModel(t *testing.T) {
 	t.Parallel()
 	for seed := *modelFirst; seed < *modelFirst+*modelSeeds; seed++ {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+		testsize.Sample(t, strconv.Itoa(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newModel(t, seed).run() })
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -61,7 +62,7 @@ func TestS34_RestartedNodeRefusesRestoredMajority(t *testing.T) {
 		"older snapshot, same term":  {lost: 200, written: 80, compact: true, reuseTerm: true},
 		"newer snapshot":             {lost: 30, written: 200, compact: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			options := clustertest.Options{Founded: true, Unchecked: true}
 			if test.compact {
 				options.Configure = func(_ int, config *raftnode.Config) {

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
 // withSyncDelays runs a test on a cluster with one node for each delay, the leader's first. The
 // followers' disks become slow a moment after the leader's, and after a write that was still fast.
 func withSyncDelays(t *testing.T, delaysMs []int, test func(*testing.T, *clustertest.Cluster)) {
-	t.Run(fmt.Sprint(delaysMs), func(t *testing.T) {
+	testsize.Sample(t, fmt.Sprint(delaysMs), func(t *testing.T) {
 		options := clustertest.Options{Founded: true, Nodes: len(delaysMs)}
 		inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 			c.Do(0, set("before", "v"))

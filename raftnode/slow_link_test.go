@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/peer"
@@ -48,7 +49,7 @@ func (c narrowConn) Write(data []byte) (written int, err error) {
 func TestFollowerCatchesUpOverSlowLink(t *testing.T) {
 	t.Parallel()
 	for _, megabits := range []float64{100, 20, 5} {
-		t.Run(fmt.Sprint(megabits, " Mbit a second"), func(t *testing.T) {
+		testsize.Sample(t, fmt.Sprint(megabits, " Mbit a second"), func(t *testing.T) {
 			configure := func(_ int, config *raftnode.Config) {
 				config.Network = narrow{config.Network, megabits / 8 * 1e6}
 			}

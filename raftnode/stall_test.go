@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -20,7 +21,7 @@ func TestS26_StalledWriteStopsNoNode(t *testing.T) {
 		350 * time.Millisecond, 650 * time.Millisecond, 2100 * time.Millisecond, 9 * time.Second,
 	} {
 		for _, atLeader := range []bool{false, true} {
-			t.Run(fmt.Sprint(stall, " client of the leader ", atLeader), func(t *testing.T) {
+			testsize.Sample(t, fmt.Sprint(stall, " client of the leader ", atLeader), func(t *testing.T) {
 				inBubble(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
 					c.Do(0, command.SessionOpen{TTLMilliseconds: 2000})
 					time.Sleep(10 * time.Second)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/hashicorp/raft"
@@ -49,7 +50,7 @@ func TestSuccessorIsReadyVoter(t *testing.T) {
 			c.Disk(leader).SetSyncDelay(2 * time.Second)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			withSlowFollower(t, func(t *testing.T, c *clustertest.Cluster, slow int) {
 				old := c.Leader()
 				ready, term := 3-old-slow, c.Node(old).Status().Term

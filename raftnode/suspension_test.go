@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/recovery"
@@ -74,7 +75,7 @@ func wantSuspended(t *testing.T, c *clustertest.Cluster, nodes ...int) {
 func TestCopyIsSuspendedAndOriginalServes(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
+		testsize.Sample(t, fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			inBubble(t, clustertest.Options{Nodes: size}, func(t *testing.T, c *clustertest.Cluster) {
 				first := startCopy(t, c, backupOf(t, c, 0), recovery.Options{})
 				second, third := growCopy(t, c, first), growCopy(t, c, first)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport"
@@ -25,7 +26,7 @@ func TestS34_OlderCopyStopsWithVoters(t *testing.T) {
 		"a former member whose voters are gone":    {replaced: true, removed: true},
 		"a former member that starts out of reach": {replaced: true, removed: true, cutOff: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		testsize.Sample(t, name, func(t *testing.T) {
 			t.Parallel()
 			withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 				node := c.Follower()
@@ -105,7 +106,7 @@ func TestS34_OlderCopyStopsWhenItsNewAddressIsReachedLate(t *testing.T) {
 	skipAddressChangeUnderRace(t)
 	for _, delay := range []time.Duration{time.Second, 8 * time.Second, time.Minute} {
 		for _, older := range []bool{true, false} {
-			t.Run(fmt.Sprintf("after %v, older=%t", delay, older), func(t *testing.T) {
+			testsize.Sample(t, fmt.Sprintf("after %v, older=%t", delay, older), func(t *testing.T) {
 				t.Parallel()
 				holdingLock(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
 					node := c.Follower()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport"
@@ -81,7 +82,7 @@ func TestVoterWaitsForSlowSpareUpToItsLimit(t *testing.T) {
 		{0, raftnode.DefaultHandoverTimeout}, {30 * time.Second, 30 * time.Second},
 		{110 * time.Second, catchUp},
 	} {
-		t.Run(test.limit.String(), func(t *testing.T) {
+		testsize.Sample(t, test.limit.String(), func(t *testing.T) {
 			t.Parallel()
 			configure := func(i int, config *raftnode.Config) {
 				config.HandoverTimeout = test.limit
@@ -281,7 +282,7 @@ func (c crashAtConfiguration) ApplyBatch(logs []*raft.Log) []any {
 func TestNewLeaderFinishesHalfDoneChanges(t *testing.T) {
 	t.Parallel()
 	for changes := int32(1); changes <= 5; changes++ {
-		t.Run(fmt.Sprint("after ", changes), func(t *testing.T) {
+		testsize.Sample(t, fmt.Sprint("after ", changes), func(t *testing.T) {
 			t.Parallel()
 			var victim, left atomic.Int32
 			var cutOff atomic.Pointer[func()]

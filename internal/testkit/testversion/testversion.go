@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/testkit/releases"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 var chosen = flag.Uint("machine-version", 0, "the machine version of tests; 0 is the newest")
@@ -41,7 +42,7 @@ func RunSafetyTests(t *testing.T, newest uint32) {
 		if version >= newest {
 			continue
 		}
-		t.Run(fmt.Sprint(version), func(t *testing.T) {
+		testsize.Sample(t, fmt.Sprint(version), func(t *testing.T) {
 			t.Parallel()
 			command := exec.CommandContext(t.Context(), binary, `-test.run=^TestS\d+_`,
 				"-test.timeout=5m", fmt.Sprint("-test.short=", testing.Short()),
