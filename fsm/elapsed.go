@@ -4,6 +4,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // newOutageTable creates the table whose only row is the total of all outages, in milliseconds.
@@ -31,5 +32,28 @@ func (e *effects) setOutages(op command.Outages) command.Reply {
 func (s *state) raiseOutages(total int64) {
 	if total = min(total, maxClockOffset); total > s.outages {
 		s.outageTotal.Put(none{}, total)
+	}
+}
+
+// Timeline is where the applied state stands in time.
+type Timeline struct {
+	// Term is the Raft term of the last entry, and Now its replicated time.
+	Term uint64
+	Now  command.Instant
+	// ClockOffset is Unix time minus replicated time, in milliseconds.
+	ClockOffset int64
+	// CountsOutages reports that the machine version has command.Outages.
+	CountsOutages bool
+	// OutagesMs is the total that the leaders have committed with it.
+	OutagesMs int64
+}
+
+// Timeline returns the clocks of the applied state.
+func (h *Machine) Timeline() Timeline {
+	s := machineOf(h).read()
+	defer s.close()
+	return Timeline{
+		Term: s.term, Now: s.now, ClockOffset: s.clockOffset,
+		CountsOutages: s.atLeast(versions.Jobs), OutagesMs: s.outages,
 	}
 }

@@ -64,7 +64,7 @@ func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint
 		}
 		progress.ended++
 		if ghost, kept := s.acquires.Get(id); kept {
-			progress.until = max(progress.until, ghost.deadline)
+			progress.until = max(progress.until, s.reservationEnd(&ghost))
 		}
 	}
 	if more {

@@ -49,7 +49,7 @@ func (v *view) computeFingerprint(key nameKey) command.Fingerprint {
 func (s *reader) occupiesNames(a acquireRecord) bool {
 	end, _, ended := s.endOf(a)
 	if ended && a.stage == stageHeld {
-		until, _ := a.keptUntil(end)
+		until, _ := a.keptUntil(end, s.outages)
 		return until > s.now
 	}
 	return !ended

@@ -152,6 +152,10 @@ func goldenLog(t *testing.T) []byte {
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
 	s.seal(command.RaiseTokens{Above: 22_000_000_000_000}, command.TokenInfo{})
 	s.seal(command.Outages{TotalMilliseconds: 7})
+	s.seal(command.HoldAcquire{Names: []string{"golden:cron"}, TTLMilliseconds: 100, AtLeast: 900_000})
+	s.seal(command.HoldRelease{
+		Name: "golden:cron", Hold: command.HoldRef{Waiter: command.WaiterID{Index: s.index}},
+	})
 	s.fillPolicyTables()
 	s.fillMoveTable()
 	s.fillHoldTables()

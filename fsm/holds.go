@@ -160,6 +160,9 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	if lock := s.lock(keys[0]); a.mode == command.Shared && lock.live > 0 {
 		a.token = lock.token // readers of one phase share the token of its first grant
 	}
+	if a.atLeast > 0 {
+		a.outages = s.outages
+	}
 	if a.maxHold > 0 {
 		a.until = s.now.Add(a.maxHold)
 	}
@@ -267,10 +270,8 @@ func holdDeadline(id command.WaiterID, first nameKey, at command.Instant) deadli
 func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline command.Instant) acquireRecord {
 	s, first := e.m.state, keyOf(command.Name{Key: a.names[0]})
 	s.hints.deadlineChanged(id, deadline)
-	if a.deadline != 0 {
-		s.deadlines.Remove(holdDeadline(id, first, a.deadline))
-	}
-	a.deadline = deadline
+	s.unschedule(id, first, &a)
+	a.deadline, a.byMinimum = deadline, false
 	if a.deadline != 0 {
 		s.deadlines.Put(holdDeadline(id, first, a.deadline), none{})
 	}
@@ -282,9 +283,7 @@ func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline com
 func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
 	s, keys := e.m.state, e.keysOf(a)
 	s.hints.deadlineChanged(id, 0)
-	if a.deadline != 0 {
-		s.deadlines.Remove(holdDeadline(id, keys[0], a.deadline))
-	}
+	s.unschedule(id, keys[0], a)
 	s.acquires.Remove(id)
 	e.moved += len(a.names)
 	for _, key := range keys {

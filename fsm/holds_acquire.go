@@ -40,7 +40,11 @@ func (e *effects) acquireWithKey(op command.HoldAcquire, retryKey string) comman
 		return e.answerGrant(op.Names[0])
 	}
 	if op.WaitMilliseconds == 0 {
-		return s.heldByOthers(blocked)
+		reply, reserved := s.heldByOthers(blocked)
+		if reserved == causeMinimum {
+			e.m.entry.skipped = append(e.m.entry.skipped, blocked.key)
+		}
+		return reply
 	}
 	waiter := waiterRecord{session: op.By.Session, bound: op.By.Session, owner: op.Owner, ttl: op.TTLMilliseconds, deadline: s.now.Add(op.WaitMilliseconds)}
 	if waiter.bound.IsZero() {

@@ -19,6 +19,10 @@ type ending struct {
 
 // endOf is when a hold or ghost ends by itself, and, when that has come, how.
 func (s *reader) endOf(a acquireRecord) (end ending, deadline command.Instant, ended bool) {
+	if a.byMinimum {
+		deadline = s.reservationEnd(&a)
+		return ending{reason: ReasonExpired, at: deadline}, deadline, deadline <= s.now
+	}
 	if a.stage == stageGhost || a.session.IsZero() {
 		end = ending{reason: ReasonExpired, at: a.deadline}
 		if a.until != 0 && a.deadline == a.until {
@@ -52,19 +56,25 @@ func (s *reader) sessionEnd(
 }
 
 // keptUntil is until when the names of a hold stay reserved after its end, for lock-delay and floor.
-func (a *acquireRecord) keptUntil(end ending) (until command.Instant, delayed bool) {
+func (a *acquireRecord) keptUntil(end ending, outages int64) (until command.Instant, delayed bool) {
 	if end.now {
 		return 0, false
 	}
 	if a.atLeast > 0 {
-		until = a.since.Add(a.atLeast)
+		until = a.minimumEnd(outages)
 	}
-	if a.delay > 0 && !end.wished {
-		if delay := end.at.Add(a.delay); delay > until {
-			return delay, true
-		}
+	if delay := a.delayEnd(end); delay > until {
+		return delay, true
 	}
 	return until, false
+}
+
+// delayEnd returns when the lock delay after a hold ends, or 0 if there is none.
+func (a *acquireRecord) delayEnd(end ending) command.Instant {
+	if a.delay == 0 || end.wished {
+		return 0
+	}
+	return end.at.Add(a.delay)
 }
 
 // endHold ends a hold on all its names. What it leaves behind is a ghost, when the names are to stay reserved, and a loss, when a live session did not ask for it.
@@ -74,7 +84,7 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 	e.disown(id, &a)
 	e.keepHistory(keys, id, &a, &end)
 	e.tellHold(EventEnded, id, &a, &end)
-	reserved, delayed := a.keptUntil(end)
+	reserved, delayed := a.keptUntil(end, s.outages)
 	if e.lose(id, a, end) && end.until > s.now && !end.now {
 		a.unheeded, a.unheeding = true, end.until
 	}
@@ -94,16 +104,20 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 			s.holders.Put(place, none{}) // the name's row will not say it any more
 		}
 	}
+	if s.atLeast(versions.Jobs) { // the minimum time is kept apart, because outages shorten it
+		reserved = a.delayEnd(end)
+		delayed = reserved != 0
+	}
 	a.stage, a.reserved, a.delayed = stageGhost, reserved, delayed
 	if a.session.IsZero() {
 		a.reserved = max(a.reserved, end.until)
 	}
-	e.putDeadline(id, a, kept)
+	e.scheduleReservation(id, a)
 	for _, key := range keys {
 		e.restate(key, s.lock(key))
 		e.freed = append(e.freed, key) // readers may join where a reader's place is kept
 	}
-	e.tell(keys, Event{Type: EventReserved, Waiter: id, Reason: a.cause(), Deadline: kept}.of(a))
+	e.tell(keys, Event{Type: EventReserved, Waiter: id, Reason: s.causeOf(&a), Deadline: kept}.of(a))
 }
 
 // cause is why a ghost keeps its place.
@@ -114,7 +128,7 @@ func (a acquireRecord) cause() string {
 	case a.delayed:
 		return "delay"
 	case a.atLeast > 0:
-		return "floor"
+		return causeMinimum
 	}
 	return "unacknowledged"
 }
@@ -186,6 +200,8 @@ func (e *effects) reap(key nameKey) {
 func (e *effects) endOverdue(id command.WaiterID, a acquireRecord) {
 	end, _, ended := e.m.state.endOf(a)
 	switch {
+	case !ended && a.byMinimum: // its minimum time has ended before its lock delay
+		e.rescheduleReservation(id, a)
 	case !ended:
 	case a.stage == stageGhost:
 		e.vacate(id, &a)

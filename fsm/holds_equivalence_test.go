@@ -44,10 +44,13 @@ func (r *holdRunner) raise(now command.Instant) {
 }
 
 func (r *holdRunner) raiseTo(version uint32, now command.Instant) {
+	r.commit(command.RaiseVersion{Version: version}, now)
+}
+
+func (r *holdRunner) commit(op command.Op, now command.Instant) {
 	r.index++
-	raise := command.Command{Op: command.RaiseVersion{Version: version}}
 	r.m.Apply(r.index, 1, command.AppendEntry(nil,
-		command.Entry{Term: 1, Now: now, Commands: []command.Command{raise}}))
+		command.Entry{Term: 1, Now: now, Commands: []command.Command{{Op: op}}}))
 }
 
 // apply seals the steps into one entry, and answers the class of each reply.
@@ -341,6 +344,11 @@ func TestHoldsOfAnEntryEqualTheTwins(t *testing.T) {
 			}
 			now += command.Instant([]int64{0, 1, 30, 150, 400}[d.pick(5)])
 			twin.now = now
+			if twin.isolated && d.pick(3) == 0 {
+				twin.outage([]int64{1, 60, 200, 5000}[d.pick(4)])
+				together.commit(command.Outages{TotalMilliseconds: twin.outages}, now)
+				apart.commit(command.Outages{TotalMilliseconds: twin.outages}, now)
+			}
 			together.drain(t, now)
 			apart.drain(t, now)
 			twin.settle()

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // positionReply is where whoever follows the events goes on after this read: behind everything that the state holds.
@@ -23,7 +24,11 @@ func (v *view) lockList(op command.LockList) command.Reply {
 	}
 	cursor, looked := "", 0
 	var rows []command.Reply
-	v.eachName(from, func(key nameKey, stored nameRecord) bool {
+	pattern := op.Match
+	if v.outside == nil && !v.s.atLeast(versions.Jobs) {
+		pattern = "" // released versions fix the pages and their effort
+	}
+	v.eachCandidate(from, pattern, func(key nameKey, stored nameRecord) bool {
 		if op.Cursor != "" && key == from {
 			return true
 		}

@@ -24,6 +24,7 @@ type acquireRecord struct {
 	mode      command.Mode
 	delayed   bool   // of a ghost: the lock-delay is what ends last, not the floor
 	unheeded  bool   // of a ghost: the loss is not acknowledged yet
+	byMinimum bool   // of a ghost: minimumEnds lists it, and deadline is only an upper bound
 	count     uint32 // how often a reentrant owner holds it
 	permits   uint32 // with Semaphore
 	limit     uint32 // likewise
@@ -36,12 +37,13 @@ type acquireRecord struct {
 	maxHold   int64
 	delay     int64
 	atLeast   int64
+	outages   int64 // their total at the grant, if there is a minimum time
 	metadata  []byte
 	asked     command.Instant
 	token     command.Token
 	since     command.Instant // of the grant
 	until     command.Instant // end by its maximum, 0 for none
-	reserved  command.Instant // of a ghost: end of lock-delay and floor
+	reserved  command.Instant // of a ghost: end of the lock delay; see minimum_times.go
 	unheeding command.Instant // of a ghost: until when an acknowledgement is waited for
 	// deadline is when it ends by itself, whatever its session does: its TTL or its maximum, or the
 	// end of a ghost; 0 for none.
@@ -59,7 +61,7 @@ func codeAcquireRecord(c *canonical.Coder, r *acquireRecord) {
 	c.Int(&r.ttl)
 	c.Int(&r.maxHold)
 	c.Int(&r.delay)
-	c.Int(&r.atLeast)
+	codeMinimum(c, r)
 	c.Data(&r.metadata)
 	c.Int((*int64)(&r.asked))
 	c.Uint((*uint64)(&r.token))

@@ -75,7 +75,8 @@ func (r *acquireRecord) has(name string) bool {
 }
 
 // heldByOthers tells a failed try who stands in its way, in a sentence for people and in details for programs.
-func (s *reader) heldByOthers(key nameKey) command.Reply {
+// If the name has no holder, it also returns why the name is reserved.
+func (s *reader) heldByOthers(key nameKey) (reply command.Reply, reserved string) {
 	v := &view{s: s, clock: s.now}
 	record := v.look(key.name())
 	lock := s.lock(key)
@@ -101,20 +102,21 @@ func (s *reader) heldByOthers(key nameKey) command.Reply {
 		if record.deadline != 0 {
 			sentence = fmt.Sprintf("%s is kept reserved after its last hold (%s) for %d ms more", quote(key.key), s.reservedBecause(key), max(1, record.deadline-s.now))
 		}
-		d.Text("mode", "").Text("reserved", s.reservedBecause(key)).Number("until_ms", int64(record.deadline))
+		reserved = s.reservedBecause(key)
+		d.Text("mode", "").Text("reserved", reserved).Number("until_ms", int64(record.deadline))
 		remaining = max(0, int64(record.deadline-s.now))
 	}
 	d.Number("remaining_ms", remaining).Number("queued", int64(record.queued)).Number("holders", int64(lock.live)).Number("limit", int64(lock.limit)).
 		Number("used", int64(lock.used)).Number("now_ms", int64(s.now))
-	return command.Errorf(command.CodeHeld, "%s; %d waiting", sentence, record.queued).With(d)
+	return command.Errorf(command.CodeHeld, "%s; %d waiting", sentence, record.queued).With(d), reserved
 }
 
 // reservedBecause is why a name that nobody holds is not to be had.
 func (s *reader) reservedBecause(key nameKey) string {
 	cause, until := "handover", command.Instant(0)
 	s.eachHolder(key, func(_ command.WaiterID, a acquireRecord) bool {
-		if a.stage == stageGhost && a.deadline > until {
-			cause, until = a.cause(), a.deadline
+		if end := s.reservationEnd(&a); a.stage == stageGhost && end > until {
+			cause, until = s.causeOf(&a), end
 		}
 		return true
 	})

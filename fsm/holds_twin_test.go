@@ -25,7 +25,7 @@ type twinAcquire struct {
 	maxHold        int64
 	delay          int64
 	atLeast        int64
-	since          command.Instant
+	floor          command.Instant // when its minimum time ends
 	until          command.Instant // by its TTL or maximum, 0 for never
 	maximum        command.Instant // by its maximum alone
 	kept           command.Instant // of a ghost: until when its place is kept
@@ -58,6 +58,7 @@ type twinValue struct {
 type twinWorld struct {
 	isolated   bool // the machine has the newest version
 	now        command.Instant
+	outages    int64
 	sessions   []*twinSession
 	acquires   []*twinAcquire // in the order in which they asked
 	values     map[string]twinValue
@@ -159,11 +160,19 @@ func (w *twinWorld) settle() {
 		case a.stage == stageWaiting && a.waitUntil <= w.now:
 			w.remove(a)
 		}
-		if a.stage == stageGhost && a.kept <= w.now {
+		if a.stage == stageGhost && max(a.kept, a.floor) <= w.now {
 			w.remove(a)
 		}
 	}
 	for w.handOver() {
+	}
+}
+
+// outage brings the end of every minimum time forward.
+func (w *twinWorld) outage(milliseconds int64) {
+	w.outages += milliseconds
+	for _, a := range w.acquires {
+		a.floor = max(0, a.floor.Add(-milliseconds))
 	}
 }
 
@@ -188,7 +197,10 @@ func (w *twinWorld) grant(a *twinAcquire) {
 			delete(w.successors, name)
 		}
 	}
-	a.stage, a.count, a.since = stageHeld, 1, w.now
+	a.stage, a.count = stageHeld, 1
+	if a.atLeast > 0 {
+		a.floor = w.now.Add(a.atLeast)
+	}
 	if a.maxHold > 0 {
 		a.maximum = w.now.Add(a.maxHold)
 	}
@@ -234,8 +246,11 @@ type twinEnding struct {
 
 func (w *twinWorld) end(a *twinAcquire, how twinEnding) {
 	reserved, unheeding := command.Instant(0), command.Instant(0)
-	if !how.atOnce && a.atLeast > 0 {
-		reserved = a.since.Add(a.atLeast)
+	switch {
+	case how.atOnce:
+		a.floor = 0
+	case !w.isolated: // outages do not shorten reservations from before the upgrade
+		reserved = a.floor
 	}
 	if !how.atOnce && a.delay > 0 && !how.wished {
 		reserved = max(reserved, how.at.Add(a.delay))
@@ -250,7 +265,7 @@ func (w *twinWorld) end(a *twinAcquire, how twinEnding) {
 		reserved = max(reserved, how.until)
 	}
 	a.stage, a.reserved, a.kept = stageGhost, reserved, max(reserved, unheeding)
-	if a.kept <= w.now {
+	if max(a.kept, a.floor) <= w.now {
 		w.remove(a)
 	}
 }
@@ -261,7 +276,7 @@ func (w *twinWorld) acknowledge(number int) {
 		return
 	}
 	a.unheeded, a.kept = false, a.reserved
-	if a.kept <= w.now {
+	if max(a.kept, a.floor) <= w.now {
 		w.remove(a)
 	}
 }

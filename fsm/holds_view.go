@@ -13,7 +13,7 @@ func (v *view) judgeHolds(key nameKey, record nameRecord) (found nameRecord, occ
 		end, deadline, ended := v.s.endOf(a)
 		switch {
 		case ended && a.stage == stageHeld:
-			until, _ := a.keptUntil(end)
+			until, _ := a.keptUntil(end, v.s.outages)
 			kept = max(kept, until)
 		case ended:
 		case a.stage == stageGhost:
@@ -220,7 +220,7 @@ func (v *view) holderReply(id command.WaiterID, a acquireRecord) command.Reply {
 	_, deadline, _ := v.s.endOf(a)
 	lost, remaining := "", int64(0)
 	if a.stage == stageGhost {
-		lost = a.cause()
+		lost = v.s.causeOf(&a)
 	}
 	if deadline != 0 {
 		remaining = max(1, int64(deadline-v.clock))

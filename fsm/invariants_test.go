@@ -145,8 +145,13 @@ func (c *consistency) reserved(s *state, key nameKey, r nameRecord) {
 // acquires derives from the acquires what stands on names, and what is indexed.
 func (c *consistency) acquires(s *state) {
 	locks, holders, owners := map[nameKey]lockRecord{}, map[waiterKey]none{}, map[ownerKey]none{}
+	minimums := 0
 	s.acquires.All(func(id command.WaiterID, a acquireRecord) bool {
-		if a.stage != stageWaiting && a.deadline != 0 {
+		if a.byMinimum {
+			minimums++
+			c.expect(a.stage == stageGhost && s.minimumEnds.Has(a.minimumRow(id, a.keys()[0])) &&
+				a.deadline >= s.reservationEnd(&a), "the minimum time of %s has a wrong row", id)
+		} else if a.stage != stageWaiting && a.deadline != 0 {
 			c.deadlines[holdDeadline(id, a.keys()[0], a.deadline)] = none{}
 		}
 		for _, key := range a.keys() {
@@ -181,6 +186,8 @@ func (c *consistency) acquires(s *state) {
 		}
 		return true
 	})
+	c.expect(minimums == s.minimumEnds.Len(), "%d minimum times, want %d",
+		s.minimumEnds.Len(), minimums)
 	for key, want := range locks {
 		got := s.lock(key)
 		want.token, want.limit, want.successor = got.token, got.limit, got.successor

@@ -29,6 +29,7 @@ func (v *view) settleClock() bool {
 			v.passed(key.at)
 			return key.at > clock
 		})
+		v.awaitMinimums(clock)
 	}
 	return !v.failed()
 }
@@ -152,6 +153,7 @@ func (v *view) eachOver(yield func(nameKey)) {
 		}
 		return true
 	})
+	v.eachEndedMinimum(yield)
 	v.s.dying.All(func(id command.SessionID, _ none) bool {
 		ofSession(id)
 		return v.visit(1)

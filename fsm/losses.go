@@ -38,14 +38,11 @@ func (e *effects) acknowledge(session command.SessionID, id command.WaiterID) {
 		return
 	}
 	a.unheeded, a.unheeding = false, 0
-	if a.reserved <= s.now {
+	if s.reservationEnd(&a) <= s.now {
 		e.vacate(id, &a)
 		return
 	}
-	e.putDeadline(id, a, a.reserved)
-	for _, key := range e.keysOf(&a) {
-		e.restate(key, s.lock(key))
-	}
+	e.rescheduleReservation(id, a)
 }
 
 // checkLosses refuses new holds to a session whose client does not acknowledge what it lost.
@@ -89,7 +86,7 @@ func (s *reader) countLosses(session command.SessionID) (count int) {
 func (s *reader) lossReply(k lossKey, loss lossRecord) command.Reply {
 	var until command.Instant
 	if a, ok := s.acquires.Get(k.id); ok && a.stage == stageGhost {
-		until = a.deadline
+		until = s.reservationEnd(&a)
 	}
 	return command.Map(
 		text("name"), text(loss.name),

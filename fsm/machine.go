@@ -46,6 +46,7 @@ type Applied struct {
 	Fatal       error // the node must stop, with this sentence: going on would make its state another one
 
 	Pools        []PoolObservation // for metrics
+	Skipped      []string          // the name of each acquire that a minimum hold time has refused
 	UsersChanged bool              // see Machine.Users
 }
 
@@ -68,6 +69,7 @@ type entryContext struct {
 	memory   Usage   // of the state before the entry
 
 	observed     []PoolObservation
+	skipped      []string // see Applied.Skipped
 	usersChanged bool
 	raiseAbove   command.Token // the highest RaiseTokens so far
 
@@ -106,7 +108,7 @@ func (c *entryContext) reset() {
 	}
 	c.reusable, c.fatal, c.observed, c.usersChanged = false, nil, nil, false
 	c.crowded, c.long, c.longWork, c.told, c.swept = nameKey{}, nil, 0, 0, 0
-	c.raiseAbove = 0
+	c.raiseAbove, c.skipped = 0, nil
 }
 
 // grant notes that a name got an owner.
@@ -181,7 +183,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 		applied.Fatal = m.run(entry, applied.Replies)
 		applied.Events, applied.grants = m.entry.events, slices.Clone(m.entry.grants)
 		applied.Long, applied.Pools = m.entry.long, m.entry.observed
-		applied.UsersChanged = m.entry.usersChanged
+		applied.UsersChanged, applied.Skipped = m.entry.usersChanged, m.entry.skipped
 		m.gone.notice(applied.Events)
 		m.dropLargeBuffers()
 	} else {
@@ -336,7 +338,7 @@ func (h *Machine) Queues(tell func(name command.Name)) {
 }
 
 func (s *reader) nextDeadline() (command.Instant, bool) {
-	key, ok := s.deadlines.FirstKey()
+	key, ok := s.firstDeadline()
 	if pop, _, served := s.popDeadlines.First(); served && (!ok || pop.at < key.at) {
 		return pop.at, true
 	}

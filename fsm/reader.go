@@ -88,6 +88,7 @@ type tableReaders struct {
 	losses       *table.FlatReader[lossKey, lossRecord]
 	members      *table.FlatReader[memberKey, memberRecord]
 	memberships  *table.MapReader[membershipKey, none]
+	minimumEnds  *table.FlatReader[deadlineKey, none]
 	moves        *table.MapReader[string, moveRecord]
 	names        *table.FlatReader[nameKey, nameRecord]
 	owners       *table.FlatReader[ownerKey, none]
@@ -131,6 +132,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		losses:       s.losses.Reader(v),
 		members:      s.members.Reader(v),
 		memberships:  s.memberships.Reader(v),
+		minimumEnds:  s.minimumEnds.Reader(v),
 		moves:        s.moves.Reader(v),
 		names:        s.names.Reader(v),
 		owners:       s.owners.Reader(v),

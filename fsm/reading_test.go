@@ -44,7 +44,7 @@ func TestLongReadsDoNotBlockApply(t *testing.T) {
 	}
 	for title, ops := range map[string][]command.Op{
 		"keys":            {command.Keys{Match: "*"}},
-		"a list of locks": {command.LockList{Count: 1000, Match: "none"}},
+		"a list of locks": {command.LockList{Count: 1000, Match: "none*"}},
 		"a long scan":     {command.Scan{Count: command.MaxScanCount}},
 		"keys in a transaction": {command.Transaction{Ops: []command.Op{
 			command.Get{Name: name("a")}, command.Keys{Match: "*"},

@@ -58,13 +58,16 @@ func (n *NameSummary) HasMember(member string) (found bool) {
 
 // SummarizeNames calls yield for every name of database 0, in no particular order. It reads a
 // frozen copy of the state, so it does not block Apply. The pointer is valid only during the call,
-// but the summary may be copied. It returns the log index and the time of that state.
-func (h *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now command.Instant) {
+// but the summary may be copied. It returns the log index and the time of that state. If
+// pattern is a glob without wildcards, it visits only that name; other patterns are ignored.
+func (h *Machine) SummarizeNames(
+	pattern string, yield func(*NameSummary),
+) (index uint64, now command.Instant) {
 	m := machineOf(h)
 	s := m.readFrozen()
 	v := &view{s: s, clock: s.now, outside: &m.reads}
 	var summary NameSummary
-	v.eachName(nameKey{}, func(key nameKey, stored nameRecord) bool {
+	v.eachCandidate(nameKey{}, pattern, func(key nameKey, stored nameRecord) bool {
 		if record := v.judge(key, stored); !record.absent() {
 			v.summarize(&summary, key, &record)
 			yield(&summary)

@@ -176,5 +176,5 @@ func (s *reader) overdue(limit int) (rows int) {
 		end(id)
 		return rows < limit
 	})
-	return min(rows, limit)
+	return min(rows+s.minimumsEndedBy(s.now), limit)
 }

@@ -120,7 +120,8 @@ func (n *Node) newRaft(machine raft.FSM) (err error) {
 		}
 	}()
 	keeper := n.newKeeper()
-	n.raft, err = raft.NewRaft(n.raftConfig(), machine, keeper.Log(n.stores.Log),
+	log := n.arrivals.Log(n.stores.Log, n.machine, n.config.Clock, n.currentTermOr(0))
+	n.raft, err = raft.NewRaft(n.raftConfig(), machine, keeper.Log(log),
 		n.failover.Stable(n.stores.Stable), n.stores.Snapshots, keeper.Transport(n.transport))
 	if err == nil {
 		return nil

@@ -45,7 +45,7 @@ func (n inspector) ClientSessions() int { return n.machine.ClientSessions() }
 // Scan implements inspection.Node. It reads this node's own state, so that a console that is open
 // at a follower costs the leader only one small read.
 func (n inspector) Scan(
-	ctx context.Context, yield func(*fsm.NameSummary),
+	ctx context.Context, pattern string, yield func(*fsm.NameSummary),
 ) (inspection.Moment, error) {
 	if err := n.refusal(); err != nil {
 		return inspection.Moment{}, err
@@ -61,7 +61,7 @@ func (n inspector) Scan(
 	if err != nil || !n.awaitIndex(ctx, position.Index, n.config.queueTimeout()) {
 		return inspection.Moment{}, n.loadingUnlessReady(errBehind)
 	}
-	index, now := n.machine.SummarizeNames(yield)
+	index, now := n.machine.SummarizeNames(pattern, yield)
 	return inspection.Moment{Index: index, Now: max(now, command.Instant(clock.Integer))}, nil
 }
 

@@ -52,7 +52,11 @@ func (h *peerHandler) ForwardInParts(
 
 // Term implements peer.Handler.
 func (h *peerHandler) Term() peer.TermAnswer {
-	answer := peer.TermAnswer{WallUnixMs: h.node.config.Clock.Wall().UnixMilli()}
+	clock := h.node.config.Clock
+	answer := peer.TermAnswer{
+		WallUnixMs:  clock.Wall().UnixMilli(),
+		UnstoppedMs: int64(h.node.arrivals.Unstopped(clock.Monotonic())),
+	}
 	if engine := h.node.engine(); engine != nil {
 		answer.Term = engine.CurrentTerm()
 	}

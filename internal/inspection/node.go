@@ -13,7 +13,7 @@ type Node interface {
 	Recorder() *Recorder
 	// Scan calls yield for every name, as [fsm.Machine.SummarizeNames] does, in a state that includes
 	// everything that was committed before the call. An error is a *transport.Error.
-	Scan(ctx context.Context, yield func(*fsm.NameSummary)) (Moment, error)
+	Scan(ctx context.Context, pattern string, yield func(*fsm.NameSummary)) (Moment, error)
 	// ClientSessions counts the sessions of clients in the node's own state.
 	ClientSessions() int
 	// Gather sends the query to every member, including this node, and returns one report for each.

@@ -90,7 +90,7 @@ func (o *options) word(name string, words []string, to *string) bool {
 	})
 }
 
-// run visits every name, and keeps only those that can be on the page.
+// run visits every name that may match, and keeps only those that can be on the page.
 func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 	conflicts := map[string]int64{}
 	reports := s.inspector.Gather(ctx, &inspection.Query{Conflicts: true})
@@ -100,7 +100,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		}
 	}
 	page := topPage{query: q}
-	read, err := s.scanNames(ctx, func(name *fsm.NameSummary) {
+	read, err := s.scanNames(ctx, q.match, func(name *fsm.NameSummary) {
 		count := conflicts[name.Name]
 		if count > 0 {
 			delete(conflicts, name.Name)
@@ -148,7 +148,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 // scanNames is inspection.Node.Scan with the grant times of Redis keys filled in. Scans run one at
 // a time, so that many consoles together use at most one processor.
 func (s *Service) scanNames(
-	ctx context.Context, yield func(*fsm.NameSummary),
+	ctx context.Context, pattern string, yield func(*fsm.NameSummary),
 ) (inspection.Moment, error) {
 	select {
 	case s.scanning <- struct{}{}:
@@ -157,7 +157,7 @@ func (s *Service) scanNames(
 		return inspection.Moment{}, errStopping()
 	}
 	var grantTime inspection.GrantTimes
-	return s.inspector.Scan(ctx, func(name *fsm.NameSummary) {
+	return s.inspector.Scan(ctx, pattern, func(name *fsm.NameSummary) {
 		if grantTime == nil { // not before the scan, which may wait for further grants
 			grantTime = s.recorder.GrantTimes()
 		}

@@ -37,7 +37,7 @@ func (p *Port) ForwardApart(
 
 // Term asks a node for its current term and wall clock.
 func (p *Port) Term(ctx context.Context, to Target) (TermAnswer, error) {
-	payload, err := p.call(ctx, to, PurposeProbe, methodTerm, nil)
+	payload, err := p.call(ctx, to, PurposeProbe, methodTerm, []byte{askUnstopped})
 	if err != nil {
 		return TermAnswer{}, err
 	}

@@ -32,6 +32,9 @@ type TermAnswer struct {
 	Term uint64
 	// WallUnixMs is the answering node's wall clock in milliseconds since 1970.
 	WallUnixMs int64
+	// UnstoppedMs is the replicated time of the last entry that the node has seen arrive, plus the
+	// time since then on its monotonic clock. It is 0 if that is unknown.
+	UnstoppedMs int64
 }
 
 // LostLeaderQuestion asks a voter about the leader that the asking node believes dead.

@@ -35,7 +35,9 @@ func (h *echoHandler) Forward(ctx context.Context, _ peer.NodeID, payload []byte
 	respond(append([]byte("echo "), payload...))
 }
 
-func (h *echoHandler) Term() peer.TermAnswer { return peer.TermAnswer{Term: 7, WallUnixMs: 1234} }
+var termAnswer = peer.TermAnswer{Term: 7, WallUnixMs: 1234, UnstoppedMs: 56}
+
+func (h *echoHandler) Term() peer.TermAnswer { return termAnswer }
 
 func (h *echoHandler) LostLeader(_ peer.NodeID, question peer.LostLeaderQuestion) peer.LostLeaderVerdict {
 	if question.Term != 7 || question.Leader != "leader" {
@@ -131,7 +133,7 @@ func TestCallsReachTheirHandlers(t *testing.T) {
 		if answer, err := a.port.Forward(t.Context(), b.target(), []byte("x")); err != nil || string(answer) != "echo x" {
 			t.Fatalf("forward: %q, %v", answer, err)
 		}
-		if answer, err := a.port.Term(t.Context(), b.target()); err != nil || answer != (peer.TermAnswer{Term: 7, WallUnixMs: 1234}) {
+		if answer, err := a.port.Term(t.Context(), b.target()); err != nil || answer != termAnswer {
 			t.Fatalf("term: %+v, %v", answer, err)
 		}
 		verdict, err := a.port.LostLeader(t.Context(), b.target(), peer.LostLeaderQuestion{Term: 7, Leader: "leader"})

@@ -107,7 +107,7 @@ func (s *serving) answer(ctx context.Context, f frame) error {
 		}
 		handler.Forward(ctx, s.remote.NodeID, f.payload, respond)
 	case f.method == methodTerm && s.purpose == PurposeProbe:
-		s.respond(f, encodeTermAnswer(handler.Term()), nil)
+		s.respond(f, encodeTermAnswer(handler.Term(), f.payload), nil)
 	case f.method == methodLostLeader && s.purpose == PurposeProbe:
 		question, err := decodeLostLeaderQuestion(f.payload)
 		if err != nil {
@@ -216,19 +216,31 @@ func (s *serving) fail(err error) {
 	s.waiting = nil
 }
 
-func encodeTermAnswer(answer TermAnswer) []byte {
-	payload := binary.BigEndian.AppendUint64(make([]byte, 0, 16), answer.Term)
-	return binary.BigEndian.AppendUint64(payload, uint64(answer.WallUnixMs))
+// askUnstopped is the question for a term that also asks for TermAnswer.UnstoppedMs. Release 0.14
+// sends an empty question, ignores this one, and accepts only answers without that field.
+const askUnstopped = 1
+
+func encodeTermAnswer(answer TermAnswer, question []byte) []byte {
+	payload := binary.BigEndian.AppendUint64(make([]byte, 0, 24), answer.Term)
+	payload = binary.BigEndian.AppendUint64(payload, uint64(answer.WallUnixMs))
+	if len(question) == 0 {
+		return payload
+	}
+	return binary.BigEndian.AppendUint64(payload, uint64(answer.UnstoppedMs))
 }
 
 func decodeTermAnswer(payload []byte) (TermAnswer, error) {
-	if len(payload) != 16 {
+	if len(payload) != 16 && len(payload) != 24 {
 		return TermAnswer{}, fmt.Errorf("a term answer of %d bytes is malformed", len(payload))
 	}
-	return TermAnswer{
+	answer := TermAnswer{
 		Term:       binary.BigEndian.Uint64(payload),
 		WallUnixMs: int64(binary.BigEndian.Uint64(payload[8:])),
-	}, nil
+	}
+	if len(payload) == 24 {
+		answer.UnstoppedMs = int64(binary.BigEndian.Uint64(payload[16:]))
+	}
+	return answer, nil
 }
 
 func encodeLostLeaderQuestion(question LostLeaderQuestion) []byte {

@@ -36,12 +36,12 @@ func (n inspector) ClientSessions() int { return n.machine.ClientSessions() }
 
 // Scan implements inspection.Node.
 func (n inspector) Scan(
-	_ context.Context, yield func(*fsm.NameSummary),
+	_ context.Context, pattern string, yield func(*fsm.NameSummary),
 ) (inspection.Moment, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.expire()
-	index, _ := n.machine.SummarizeNames(yield)
+	index, _ := n.machine.SummarizeNames(pattern, yield)
 	return inspection.Moment{Index: index, Now: n.now()}, nil
 }
 

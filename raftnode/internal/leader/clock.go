@@ -16,7 +16,7 @@ const maxLead = 500 * time.Millisecond
 // dropped permanently, so a period in which the leader was paused or could not commit does not
 // count against a lease. It is safe for concurrent use.
 //
-// The three functions and start do not change once the term runs. mu guards the other fields. read
+// The three functions, origin and start do not change once the term runs. mu guards the rest. read
 // calls roundTrip with mu held, so unixClock.mu is taken after mu and never before.
 //
 // Invariants:
@@ -28,6 +28,8 @@ type replicatedClock struct {
 	monotonic func() time.Duration
 	applied   func() command.Instant
 	roundTrip func() time.Duration // to a majority of the voters
+
+	origin command.Instant // the first base
 
 	mu      sync.Mutex
 	base    command.Instant
@@ -42,7 +44,7 @@ func newReplicatedClock(
 	base := applied()
 	return &replicatedClock{
 		monotonic: monotonic, applied: applied, roundTrip: func() time.Duration { return 0 },
-		base: base, latest: base, start: monotonic(),
+		origin: base, base: base, latest: base, start: monotonic(),
 	}
 }
 
@@ -69,6 +71,11 @@ func (c *replicatedClock) read() (command.Instant, time.Duration) {
 	}
 	c.latest = max(c.latest, instant)
 	return c.latest, monotonic
+}
+
+// droppedBy returns the milliseconds that were dropped from the start up to a result of read.
+func (c *replicatedClock) droppedBy(instant command.Instant, monotonic time.Duration) int64 {
+	return max(0, (monotonic-c.start).Milliseconds()-int64(instant-c.origin))
 }
 
 // dropped returns the time that was dropped since the last call of takeDropped.

@@ -29,6 +29,11 @@ func (p *proposer) propose(task task, proposed chan<- *proposal) bool {
 			reserved.Bytes += len(command.AppendCommand(nil, command.Command{Op: op}))
 		}
 	}
+	state := p.Machine.Timeline()
+	if state.CountsOutages {
+		reserved.Commands += outageRoom.Commands
+		reserved.Bytes += outageRoom.Bytes
+	}
 	e.batch = p.scheduler.Next(p.clock.monotonic(), reserved)
 	if e.len() == 0 {
 		return false
@@ -36,6 +41,7 @@ func (p *proposer) propose(task task, proposed chan<- *proposal) bool {
 	p.opening = nil
 	e.instant, e.monotonic = p.clock.read()
 	p.lastProposal = e.monotonic
+	p.recordOutages(&e, state)
 	// An entry that nodes would reject as a whole must never be proposed.
 	data := p.encode(&e, reserved.Bytes)
 	for e.batch.Len() > 0 && !isReadable(data, e.batch) {

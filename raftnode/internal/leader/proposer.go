@@ -30,7 +30,8 @@ const stallRecheck = 50 * time.Millisecond
 // scheduler.
 //
 // Only the goroutine of run uses the fields from scheduler on, and needs no lock. The exceptions
-// are opening, which Start fills before run begins, and backlogged, which any goroutine may read.
+// are opening and outagesMs, which Start fills before run begins, and backlogged, which any
+// goroutine may read.
 //
 // Invariants:
 //   - inFlight has the unresolved proposals in the order in which Raft got them. Their batches are
@@ -47,6 +48,7 @@ type proposer struct {
 
 	scheduler schedule.Scheduler
 	opening   []command.Op // go at the head of the first entry
+	outagesMs int64        // the total of all outages, less what the clock has dropped
 	inFlight  []*proposal
 
 	backlogged atomic.Bool // see Term.Backlogged

@@ -47,6 +47,7 @@ type Config struct {
 	Clock    Clock
 	Machine  *fsm.Machine
 	Progress *replica.Progress
+	Arrivals *Arrivals
 	Metrics  *metrics.Metrics
 	// Identity is proposed first if the state has none.
 	Identity command.Identity
@@ -140,6 +141,10 @@ func Start(ctx context.Context, config Config) (*Term, error) {
 	t := newTerm(ctx, config, unix)
 	t.proposer.opening = opening
 	t.proposer.opening = append(t.proposer.opening, command.ClockOffset{})
+	if state := config.Machine.Timeline(); state.CountsOutages {
+		t.proposer.outagesMs = state.OutagesMs +
+			outageBefore(t.clock.start, state, config.Arrivals, unix.sample)
+	}
 	t.Go(t.proposer.run)
 	t.Go(t.reader.run)
 	t.Go(t.watchClocks)

@@ -50,6 +50,10 @@ type clockSample struct {
 	distance  time.Duration // Unix time minus the monotonic reading
 	roundTrip time.Duration // to that voter, or to a majority
 	doubtful  bool          // the clocks disagree, and that of a missing voter might change the median
+	// unstopped is [Arrivals.Unstopped] minus the monotonic reading, or the lowest among the other
+	// voters. It is valid with witnessed.
+	unstopped time.Duration
+	witnessed bool
 }
 
 func newUnixClock() *unixClock { return &unixClock{due: make(chan struct{}, 1)} }
@@ -189,6 +193,7 @@ func sampleVoters(
 		if next.answer != nil {
 			distances = append(distances, next.answer.distance)
 			roundTrips = append(roundTrips, next.answer.roundTrip)
+			sample.keepLowestUnstopped(next.answer)
 		}
 		if len(distances) > voters/2 && len(awaited) == 0 && agree(distances) {
 			cancel()
@@ -202,8 +207,15 @@ func sampleVoters(
 		return clockSample{}, false
 	}
 	slices.Sort(roundTrips)
-	doubtful := len(distances) < voters && !agree(distances)
-	return clockSample{median(distances), roundTrips[voters/2], doubtful}, true
+	sample.doubtful = len(distances) < voters && !agree(distances)
+	sample.distance, sample.roundTrip = median(distances), roundTrips[voters/2]
+	return sample, true
+}
+
+func (s *clockSample) keepLowestUnstopped(other *clockSample) {
+	if other.witnessed && (!s.witnessed || other.unstopped < s.unstopped) {
+		s.unstopped, s.witnessed = other.unstopped, true
+	}
 }
 
 // agree reports whether the clocks are so close that any of them would do.
@@ -225,7 +237,12 @@ func sampleVoter(
 		took := clock.Monotonic() - sent
 		wall := time.Duration(answer.WallUnixMs) * time.Millisecond
 		if best == nil || took < best.roundTrip {
-			best = &clockSample{distance: wall - sent - took/2, roundTrip: took}
+			best = &clockSample{
+				distance: wall - sent - took/2, roundTrip: took,
+				// Unlike a wall clock it must never be too high, so it counts from the answer.
+				unstopped: time.Duration(answer.UnstoppedMs)*time.Millisecond - sent - took,
+				witnessed: answer.UnstoppedMs != 0,
+			}
 		}
 		if took < suspectRoundTrip {
 			break

@@ -28,6 +28,7 @@ type class struct {
 	grants    uint64
 	overruns  uint64
 	refusals  uint64
+	skips     uint64
 	holding   durations
 	waiting   durations
 	ends      map[string]uint64 // ended holds, by reason
@@ -93,6 +94,18 @@ func (l *Locks) AddRefusal(name string) {
 	l.of(name).refusals++
 }
 
+// AddSkips counts the acquires of one log entry that a minimum hold time has refused.
+func (l *Locks) AddSkips(names []string) {
+	if len(names) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, name := range names {
+		l.of(name).skips++
+	}
+}
+
 // Restored discards the start times of holds and waits. Call it when the node restores a snapshot,
 // which does not contain them.
 func (l *Locks) Restored() {
@@ -115,6 +128,9 @@ var (
 	lockRefusals = prometheus.NewDesc("coordd_lock_refusals_total",
 		"Acquires that found the lock taken and did not wait, including those of Redis locks. The "+
 			"client's node counts each, so sum over the nodes.", byClass, nil)
+	lockSkips = prometheus.NewDesc("coordd_lock_minimum_time_skips_total",
+		"Acquires that did not wait, and were refused because of the last holder's minimum time.",
+		byClass, nil)
 	lockHolding = prometheus.NewDesc("coordd_lock_hold_seconds",
 		"Time for which locks were held.", byClass, nil)
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
@@ -128,7 +144,7 @@ var (
 func (l *Locks) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		lockGrants, lockEnds, lockOverruns, lockRefusals, lockHolding, lockWaiting, lockWaitsAbandoned,
-		lockWaiters,
+		lockWaiters, lockSkips,
 	} {
 		descriptions <- d
 	}
@@ -166,6 +182,7 @@ func (c *class) collect(name string, waiters int, to chan<- prometheus.Metric) {
 	counter(lockGrants, c.grants, name)
 	counter(lockOverruns, c.overruns, name)
 	counter(lockRefusals, c.refusals, name)
+	counter(lockSkips, c.skips, name)
 	to <- prometheus.MustNewConstMetric(lockWaiters, prometheus.GaugeValue, float64(waiters), name)
 	to <- c.holding.metric(lockHolding, name)
 	to <- c.waiting.metric(lockWaiting, name)

@@ -117,6 +117,7 @@ func (r *Replica) apply(log *raft.Log) any {
 	r.Metrics.Pools.Add(applied.Pools, applied.Events)
 	r.Activity.Add(applied.Now, len(applied.Replies), applied.Events)
 	r.Metrics.Locks.Add(applied.Now, applied.Events)
+	r.Metrics.Locks.AddSkips(applied.Skipped)
 	lock := handedOver(applied.Events)
 	applied.Events = nil
 	if !shared {

@@ -66,6 +66,7 @@ type logged struct {
 	Owner    json.RawMessage   `json:"owner"`
 	Delay    int64             `json:"delay_ms"`
 	AtLeast  int64             `json:"at_least_ms"`
+	Outages  int64             `json:"total_ms"`
 	ToWaiter string            `json:"to_waiter"`
 	// Condition is the condition of a Redis SET.
 	Condition string `json:"condition"`
@@ -133,7 +134,7 @@ func (a *logged) command() grants.Command {
 		IfAbsent: a.Condition == "if_absent" && a.Database == 0, Delay: a.Delay, AtLeast: a.AtLeast,
 		Candidate: a.ToWaiter, Pool: optional(a.Pool), Worker: optional(a.Worker),
 		Partitions: a.Partitions, Debounce: a.Debounce, Grace: a.Grace, Weight: a.Weight, Reply: reply,
-		Warmup: a.Warmup,
+		Warmup: a.Warmup, OutagesMS: a.Outages,
 	}
 	if a.Session != "" {
 		converted.Bound = a.Session

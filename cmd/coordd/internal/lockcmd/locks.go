@@ -105,7 +105,7 @@ func listMoreLocks(
 		list.All = true
 		infos, err = listLocks(ctx, cluster, list, "")
 	}
-	if err != nil || len(infos) > 0 || pattern == "" {
+	if err != nil || len(infos) > 0 || !canBeClass(pattern) {
 		return infos, err
 	}
 	list.Match = pattern[:strings.IndexAny(pattern+"*", `*?[\`)] + "*"
@@ -113,6 +113,13 @@ func listMoreLocks(
 		list.Match = ""
 	}
 	return listLocks(ctx, cluster, list, pattern)
+}
+
+// canBeClass reports whether names can have this class. The search for a class visits every name,
+// which is not needed for a name that contains an ID.
+func canBeClass(pattern string) bool {
+	class := string(inspection.AppendClass(nil, pattern+":x"))
+	return pattern != "" && (class == pattern || strings.Contains(pattern, "*"))
 }
 
 func locksText(env *cli.Env, infos []client.LockInfo, pattern, scope string) string {

@@ -39,6 +39,8 @@ type Command struct {
 	IfAbsent bool
 	// Delay and AtLeast determine how long, in ms, the names may stay reserved after a hold.
 	Delay, AtLeast int64
+	// OutagesMS is the total of all outages.
+	OutagesMS int64
 	// Candidate is the acquire to which a leader transfers leadership.
 	Candidate string
 

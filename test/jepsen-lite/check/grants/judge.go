@@ -37,6 +37,7 @@ type Judge struct {
 	answered  map[string]bool // requests whose retries are deduplicated
 	grantable map[string]bool // waiters that could have been granted after the last entry
 	pools     map[string]*pool
+	outagesMS int64 // the total so far
 
 	// State of the current entry.
 	found   []Violation
@@ -70,6 +71,9 @@ type acquire struct {
 	deadline int64
 	stage    stage
 	reported bool // a stalled wait is reported only once
+
+	fixed       int64 // outages do not bring the deadline of a reservation below this
+	interrupted bool  // the hold was forced or cancelled
 }
 
 // stage is the state of an acquire.
@@ -93,6 +97,7 @@ type session struct {
 func (j *Judge) Enter(entry Entry) []Violation {
 	j.found, j.arrived = nil, map[string][]Event{}
 	commands := j.executed(entry)
+	j.applyOutages(commands)
 	suspects := j.suspectRefusals(entry, commands)
 	j.recordAcquires(commands)
 	for _, event := range entry.Events {
@@ -220,6 +225,8 @@ func (j *Judge) applyEvent(entry Entry, event Event) {
 	case committed.Ended:
 		n.end(event)
 		if event.Mode != "" {
+			j.acquire(event).interrupted = !slices.Contains(
+				[]string{"released", "closed", "expired", "session_ended"}, event.Reason)
 			j.leaving = append(j.leaving, j.acquire(event))
 		}
 	case committed.Reserved:

@@ -278,6 +278,19 @@ func TestReservationLastsAsRequested(t *testing.T) {
 		"first in the queue")
 }
 
+func TestOutageShortensMinimumTime(t *testing.T) {
+	job := req("a", "x")
+	job.AtLeast = 9000
+	outage := func(total int64) []Command { return one(Command{Kind: outages, OutagesMS: total}) }
+	events := append(event(committed.Ended, id(1), "exclusive", "x"),
+		event(committed.Reserved, id(1), "exclusive", "x")...)
+	events[0].Reason, events[1].Reason, events[1].DeadlineMS = "released", "floor", 9000
+	log := begin().grants(job).entry(outage(1)).entry(nil, events...)
+	checkLog(t, "a short outage", log.copy().entry(outage(6000)).refuses(req("b", "x"), "HELD"), "")
+	checkLog(t, "a long outage", log.copy().entry(outage(9000)).refuses(req("b", "x"), "HELD"),
+		"no holder or waiter")
+}
+
 func TestLeaderTransfersToWaitingCandidate(t *testing.T) {
 	hands := Command{Kind: transfer, Names: []string{"x"}, Session: "s", Owner: "a", Candidate: id(2)}
 	no, yes := hands.withReply(Reply{Error: "NOCANDIDATE"}), hands.withReply(Reply{Waiter: id(2)})

@@ -122,7 +122,7 @@ func (j *Judge) reserve(entry Entry, n *name, event Event) {
 	if !slices.Contains(n.holders, a) {
 		n.holders = append(n.holders, a)
 	}
-	a.stage, a.deadline = kept, event.DeadlineMS
+	a.stage, a.deadline, a.fixed = kept, event.DeadlineMS, j.fixedEnd(entry, a, event)
 	j.arrived[event.Name] = append(j.arrived[event.Name], event)
 	longest := max(a.since+a.AtLeast, entry.NowMS+a.Delay)
 	asked := a.Session != "" && event.Reason != "unacknowledged"

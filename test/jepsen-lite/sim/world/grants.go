@@ -79,6 +79,8 @@ func convertCommand(c command.Command, reply command.Reply) grants.Command {
 		out.Names, out.Mode, out.Owner = op.Names, op.Mode.String(), op.Owner
 		out.Permits, out.Limit = int(op.Permits), int(op.Limit)
 		out.Session, out.Delay, out.AtLeast = idOf(op.By.Session), op.Delay, op.AtLeast
+	case command.Outages:
+		out.OutagesMS = op.TotalMilliseconds
 	case command.ElectionTransfer:
 		out.Names, out.Candidate = []string{op.Name}, idOf(op.Waiter)
 	case command.Set:
