@@ -74,7 +74,7 @@ func TestEveryRuleIsAgainstAKnownCase(t *testing.T) {
 			t.Errorf("rule %s is against a case that is not in the list", one.ID())
 		}
 	}
-	if len(known) != 38+13 {
-		t.Errorf("%d cases, want S1 to S38 and I1 to I13", len(known))
+	if len(known) != 39+13 {
+		t.Errorf("%d cases, want S1 to S39 and I1 to I13", len(known))
 	}
 }
