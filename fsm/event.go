@@ -88,6 +88,7 @@ const (
 	ReasonKilled       = "killed"
 	ReasonTransferred  = "transferred"
 	ReasonEndedEarly   = "ended_early" // of a session that agreed to it
+	ReasonDone         = "done"        // of a wait whose run of a job has succeeded
 )
 
 // OfOwners reports that the event is about owners, and those who wait to be. The others are for

@@ -23,7 +23,8 @@ func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint
 	record := e.touch(key)
 	progress := s.forcingOf(key, e.request)
 	// Ending a hold can change the fingerprint, so later entries rely on seen.Newest instead.
-	if seen != nil && progress.ended == 0 && !record.absent() &&
+	_, _, marked := s.markNamed(op.Name)
+	if seen != nil && progress.ended == 0 && (marked || !record.absent()) &&
 		e.view().computeFingerprint(key) != *seen {
 		if !progress.last.IsZero() {
 			s.forcing.Remove(key)
@@ -44,6 +45,9 @@ func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint
 		change := e.changes.of(key, record)
 		change.actor, change.why = op.Actor, op.Reason
 		return s.forced(1, 0)
+	}
+	if progress.last.IsZero() && s.forceMark(op) {
+		progress.ended++
 	}
 	ids, more := s.forcible(key, op, progress.last)
 	for _, id := range ids {

@@ -35,6 +35,9 @@ func (v *view) computeFingerprint(key nameKey) command.Fingerprint {
 		f.Hash = extendHash(f.Hash, uint64(record.token), v.hashElements(record))
 		return f
 	}
+	if _, mark, marked := v.s.markNamed(key.key); marked {
+		f.Hash = extendHash(f.Hash, mark.deadline.revision, 0)
+	}
 	v.s.eachHolder(key, func(id command.WaiterID, a acquireRecord) bool {
 		if v.s.occupiesNames(a) {
 			f.Newest, f.Hash = id, extendHash(f.Hash, id.Index, uint64(id.Offset))

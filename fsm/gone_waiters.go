@@ -42,6 +42,8 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 			quote(name), id), true
 	case ReasonCancelled:
 		return command.Errorf(command.CodeCancelled, "the wait %s for %s was withdrawn", id, quote(name)), true
+	case ReasonDone:
+		return doneReply(name), true
 	case whyAbandoned:
 		return command.Errorf(command.CodeCancelled,
 			"the wait %s for %s was %s", id, quote(name), whyAbandoned), true

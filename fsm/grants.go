@@ -7,18 +7,19 @@ type grant struct {
 	id            command.WaiterID
 	acquire       acquireRecord
 	now, deadline command.Instant
+	began         int64 // of a job
 }
 
 // grantFields are the field names of a grant reply. All replies share them to save allocations.
 var grantFields = texts([]string{
 	"token", "remaining_ms", "now_ms", "deadline_ms", "waiter", "mode", "name", "names", "count",
-	"until_ms", "waited_ms", "permits", "limit",
+	"until_ms", "waited_ms", "permits", "limit", "began_ms",
 }).Elements
 
 func (g *grant) reply() command.Reply {
 	a := &g.acquire
 	names := texts(a.names)
-	return fields(grantFields,
+	values := [...]command.Reply{
 		command.Integer(int64(a.token)),
 		command.Integer(max(1, int64(g.deadline-g.now))),
 		command.Integer(int64(g.now)),
@@ -29,16 +30,25 @@ func (g *grant) reply() command.Reply {
 		names,
 		command.Integer(int64(a.count)),
 		command.Integer(int64(a.until)),
-		command.Integer(int64(a.since-a.asked)),
+		command.Integer(int64(a.since - a.asked)),
 		command.Integer(max(1, int64(a.permits))),
 		command.Integer(int64(a.limit)),
-	)
+		command.Integer(g.began),
+	}
+	if a.job {
+		return fields(grantFields, values[:]...)
+	}
+	return fields(grantFields[:len(values)-1], values[:len(values)-1]...)
 }
 
 // grantOf returns the grant reply for a holder.
 func (s *reader) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 	_, deadline, _ := s.endOf(a)
-	return (&grant{id, a, s.now, deadline}).reply()
+	var run runRecord
+	if a.job {
+		run, _ = s.runs.Get(id)
+	}
+	return (&grant{id, a, s.now, deadline, run.began}).reply()
 }
 
 // answerGrant returns the reply to the running acquire, which has just been granted. If the grant
@@ -51,7 +61,7 @@ func (e *effects) answerGrant(name string) command.Reply {
 	if ended || e.inTransaction {
 		return s.acquired(name, e.position)
 	}
-	e.m.entry.grants = append(e.m.entry.grants, grant{e.position, a, s.now, deadline})
+	e.m.entry.grants = append(e.m.entry.grants, grant{e.position, a, s.now, deadline, e.run.began})
 	return command.Map()
 }
 

@@ -32,6 +32,8 @@ func (e *effects) advance(key nameKey) {
 		switch {
 		case !fits:
 			return
+		case a.job && e.skipIfDone(id, &a):
+			continue
 		case !clean:
 			e.postpone(key, true)
 			return

@@ -23,7 +23,7 @@ func (e *effects) acquireWithKey(op command.HoldAcquire, retryKey string) comman
 		e.meet(name)
 	}
 	a := claim(op, s.now)
-	a.retryKey = retryKey
+	a.retryKey, a.job = retryKey, e.run.job != ""
 	keys := e.keysOf(&a)
 	if a.named() {
 		if reply, answered := e.acquireAgain(op, keys); answered {

@@ -57,8 +57,8 @@ func (r *sharing) counter(role requestRole) *uint32 {
 	return &r.waiters
 }
 
-// codeStage codes the stage, the sharing and the retry key of an acquire. One with a single request
-// and no key has the encoding of earlier machine versions.
+// codeStage codes the stage, the sharing, the retry key and the job flag of an acquire. One with a
+// single request and neither has the encoding of earlier machine versions.
 func codeStage(c *canonical.Coder, r *acquireRecord) {
 	const stages = byte(stageGhost) + 1
 	coded := byte(r.stage)
@@ -68,12 +68,16 @@ func codeStage(c *canonical.Coder, r *acquireRecord) {
 	if r.retryKey != "" {
 		coded += 2 * stages
 	}
-	c.Byte(&coded, 4*stages-1)
+	if r.job {
+		coded += 4 * stages
+	}
+	c.Byte(&coded, 8*stages-1)
 	if !c.Writing {
+		r.job = coded >= 4*stages
 		r.stage, r.sharing = holdStage(coded%stages), sharing{tracked: coded/stages%2 == 1}
 		r.retryKey = ""
 	}
-	if coded >= 2*stages {
+	if coded%(4*stages) >= 2*stages {
 		c.Text(&r.retryKey)
 		if r.retryKey == "" {
 			c.Fail()

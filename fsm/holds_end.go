@@ -82,6 +82,10 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 	s := e.m.state
 	keys := e.keysOf(&a)
 	e.disown(id, &a)
+	if a.job {
+		a.job = false
+		s.endRun(id, !end.wished && end.reason != ReasonCancelled)
+	}
 	e.keepHistory(keys, id, &a, &end)
 	e.tellHold(EventEnded, id, &a, &end)
 	reserved, delayed := a.keptUntil(end, s.outages)

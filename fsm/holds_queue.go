@@ -59,6 +59,9 @@ func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string)
 	keys := e.keysOf(&a)
 	e.dropped += len(keys)
 	e.leaveQueues(id, a)
+	if a.job {
+		s.endRun(id, false)
+	}
 	e.tell(keys, Event{Type: EventWaiterGone, Waiter: id, Reason: reason, Session: a.session}.of(a))
 	for _, key := range keys {
 		if record, ok := s.names.Get(key); ok && record.absent() {

@@ -25,6 +25,7 @@ type acquireRecord struct {
 	delayed   bool   // of a ghost: the lock-delay is what ends last, not the floor
 	unheeded  bool   // of a ghost: the loss is not acknowledged yet
 	byMinimum bool   // of a ghost: minimumEnds lists it, and deadline is only an upper bound
+	job       bool   // it has a row in the table of runs
 	count     uint32 // how often a reentrant owner holds it
 	permits   uint32 // with Semaphore
 	limit     uint32 // likewise

@@ -40,6 +40,9 @@ func (s *reader) acquired(name string, id command.WaiterID) command.Reply {
 	if reply, found := s.outcomeOf(name, id); found {
 		return reply
 	}
+	if s.skipped.Len() > 0 && s.skipped.Has(id) {
+		return doneReply(name)
+	}
 	key := keyOf(command.Name{Key: name})
 	if _, known := s.pastHold(key, command.HoldRef{Waiter: id}); known {
 		return s.noSuchHold(key, command.HoldRef{Waiter: id})
@@ -114,6 +117,9 @@ func (s *reader) heldByOthers(key nameKey) (reply command.Reply, reserved string
 // reservedBecause is why a name that nobody holds is not to be had.
 func (s *reader) reservedBecause(key nameKey) string {
 	cause, until := "handover", command.Instant(0)
+	if _, _, marked := s.markNamed(key.key); marked {
+		cause = "floor" // as for a mark that is a lock
+	}
 	s.eachHolder(key, func(_ command.WaiterID, a acquireRecord) bool {
 		if end := s.reservationEnd(&a); a.stage == stageGhost && end > until {
 			cause, until = s.causeOf(&a), end

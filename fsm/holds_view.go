@@ -166,6 +166,10 @@ func (v *view) lockInfoUpTo(op command.LockInfo, maxHolders int, maxWaiters int6
 		waiters = append(waiters, v.waiterReply(k, w, place))
 		return true
 	})
+	if _, mark, marked := v.s.markNamed(op.Name); marked && record.absent() {
+		v.passed(mark.deadline.at)
+		record.deadline = mark.deadline.at
+	}
 	return command.Map(append(v.nameFields(key, record),
 		text("holders_total"), command.Integer(int64(total)),
 		text("holders"), command.Array(holders...),

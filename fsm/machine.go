@@ -282,7 +282,7 @@ func (h *Machine) NextDeadline() (at command.Instant, ok bool) {
 	m := machineOf(h)
 	s := m.read()
 	defer s.close()
-	return s.nextDeadline()
+	return s.nextExpiry()
 }
 
 // HasWork reports that an Expire command would do something at once: grants are pending, ends are due, or a session's locks are being released.
@@ -290,7 +290,7 @@ func (h *Machine) HasWork() bool {
 	m := machineOf(h)
 	s := m.read()
 	defer s.close()
-	at, ok := s.nextDeadline()
+	at, ok := s.nextExpiry()
 	return s.pending.Len() > 0 || s.poolsWait.Len() > 0 || s.dying.Len() > 0 ||
 		s.garbage.Len() > 0 || s.historyTooLarge() || ok && at <= s.now
 }

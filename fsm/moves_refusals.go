@@ -18,6 +18,8 @@ func (s *reader) moveRefusal(op command.Op) *command.Reply {
 		return s.nativeMoveRefusal(op.Names...)
 	case command.HoldAcquireOwned:
 		return s.nativeMoveRefusal(op.Names...)
+	case command.JobAcquire:
+		return s.nativeMoveRefusal(op.Acquire.Names...)
 	case command.LockAcquire:
 		return s.nativeMoveRefusal(op.Name)
 	case command.SessionKill:

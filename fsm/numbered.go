@@ -29,6 +29,9 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 		}
 		e.acquires, e.acquired, e.briefly = record.waiter, record.lock, record.lock != ""
 		e.keptByClient = s.keptOnce(op.Op)
+		if job, is := op.Op.(command.JobAcquire); is && record.lock != "" {
+			return e.recallJob(record.waiter, job)
+		}
 		return s.recall(record)
 	}
 	if problem := s.windowFull(op.By.Session, session, op.Number); problem != nil {
@@ -59,7 +62,8 @@ func (e *effects) runUnlessStale(op command.UnlessStale) command.Reply {
 // harmless for an acquire or a release, because the hold is gone in either case.
 func (s *state) keptOnce(op command.Op) bool {
 	kind := op.Kind()
-	return (kind == command.KindHoldAcquire || kind == command.KindHoldRelease) &&
+	_, isJob := op.(command.JobAcquire)
+	return (kind == command.KindHoldAcquire || kind == command.KindHoldRelease || isJob) &&
 		s.atLeast(versions.Capacity)
 }
 

@@ -23,11 +23,10 @@ func fingerprintOf(op command.Op) uint64 {
 	}
 	switch op := op.(type) {
 	case command.HoldAcquire:
-		var names uint64
-		for _, name := range op.Names {
-			names += xxhash.Sum64String(name)
-		}
-		return link(kind, names, uint64(op.Mode), uint64(op.Permits), uint64(op.Limit))
+		return fingerprintOfAcquire(&op)
+	case command.JobAcquire:
+		return link(fingerprintOfAcquire(&op.Acquire),
+			xxhash.Sum64String(op.Run.Tick), uint64(op.Run.PeriodMilliseconds))
 	case command.HoldRenew:
 		return ofHold(op.Name, op.Hold)
 	case command.HoldRelease:
@@ -39,6 +38,24 @@ func fingerprintOf(op command.Op) uint64 {
 			op.Waiter.Index, uint64(op.Waiter.Offset))
 	}
 	return kind
+}
+
+func fingerprintOfAcquire(op *command.HoldAcquire) uint64 {
+	var names uint64
+	for _, name := range op.Names {
+		names += xxhash.Sum64String(name)
+	}
+	return link(uint64(command.KindHoldAcquire), names,
+		uint64(op.Mode), uint64(op.Permits), uint64(op.Limit))
+}
+
+// plainFingerprintOf is fingerprintOf without the run of a job. Before machine version 16, a node
+// sends a job's acquire as a plain one, so either can repeat the other.
+func plainFingerprintOf(op command.Op) uint64 {
+	if job, is := op.(command.JobAcquire); is {
+		return fingerprintOfAcquire(&job.Acquire)
+	}
+	return fingerprintOf(op)
 }
 
 // The row format of results is fixed, so the fingerprint uses the field that a result leaves free.
@@ -54,7 +71,7 @@ func (s *state) addFingerprint(r resultRecord, op command.Op) resultRecord {
 		r.waiter = command.WaiterID{Index: fingerprintOf(op), Offset: fingerprintTag}
 	default:
 		role := append(make([]byte, 0, 9), byte(r.role()))
-		r.reply = binary.LittleEndian.AppendUint64(role, fingerprintOf(op))
+		r.reply = binary.LittleEndian.AppendUint64(role, plainFingerprintOf(op))
 	}
 	return r
 }
@@ -64,9 +81,10 @@ func (s *state) addFingerprint(r resultRecord, op command.Op) resultRecord {
 func (r resultRecord) answersOp(op command.Op) bool {
 	switch {
 	case r.lock == "":
-		return r.waiter.Offset != fingerprintTag || r.waiter.Index == fingerprintOf(op)
+		return r.waiter.Offset != fingerprintTag || r.waiter.Index == fingerprintOf(op) ||
+			r.waiter.Index == plainFingerprintOf(op)
 	case len(r.reply) == 9:
-		return binary.LittleEndian.Uint64(r.reply[1:]) == fingerprintOf(op)
+		return binary.LittleEndian.Uint64(r.reply[1:]) == plainFingerprintOf(op)
 	}
 	acquire, is := op.(command.HoldAcquire)
 	return is && slices.Contains(acquire.Names, r.lock)

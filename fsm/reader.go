@@ -83,6 +83,11 @@ type tableReaders struct {
 	garbage      *table.MapReader[uint64, none]
 	holders      *table.FlatReader[waiterKey, none]
 	items        *table.FlatReader[itemKey, []byte]
+	jobDeadlines *table.FlatReader[jobDeadline, jobRow]
+	jobs         *table.FlatReader[markKey, jobRecord]
+	marks        *table.FlatReader[markKey, markRecord]
+	runs         *table.FlatReader[command.WaiterID, runRecord]
+	skipped      *table.FlatReader[command.WaiterID, none]
 	loads        *table.MapReader[chunkKey, []loadRecord]
 	locks        *table.FlatReader[nameKey, lockRecord]
 	losses       *table.FlatReader[lossKey, lossRecord]
@@ -127,6 +132,11 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		garbage:      s.garbage.Reader(v),
 		holders:      s.holders.Reader(v),
 		items:        s.items.Reader(v),
+		jobDeadlines: s.jobDeadlines.Reader(v),
+		jobs:         s.jobs.Reader(v),
+		marks:        s.marks.Reader(v),
+		runs:         s.runs.Reader(v),
+		skipped:      s.skipped.Reader(v),
 		loads:        s.loads.Reader(v),
 		locks:        s.locks.Reader(v),
 		losses:       s.losses.Reader(v),

@@ -3,7 +3,8 @@ package fsm
 import "github.com/coordd/coordd/fsm/command"
 
 // IsResent reports whether op repeats a request that the machine has applied, and so would not add
-// a hold or a waiter: its request number has been used, or its owner holds or awaits the lock.
+// a hold or a waiter: its request number has been used, or its owner holds or awaits the lock. It
+// also reports true for the acquire of a job whose run is done.
 func (h *Machine) IsResent(op command.Op) bool {
 	m := machineOf(h)
 	s := m.read()
@@ -15,6 +16,10 @@ func (h *Machine) IsResent(op command.Op) bool {
 			return true
 		}
 		op = numbered.Op
+	}
+	if job, is := op.(command.JobAcquire); is && len(job.Acquire.Names) == 1 {
+		run := s.runOf(&job)
+		return s.isDone(run) || !s.attemptOf(keyOf(command.Name{Key: run.job}), &job).IsZero()
 	}
 	if owned, is := op.(command.HoldAcquireOwned); is && len(owned.Names) > 0 {
 		attempt, _ := s.findAttempt(command.HoldAcquire(owned))

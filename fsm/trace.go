@@ -227,7 +227,7 @@ func (t *tracer) request(c *command.Command, reply *command.Reply, from int) {
 	}
 	// The decoder reuses the memory of these ops when the entry has been applied.
 	switch native := op.(type) {
-	case command.HoldAcquire, command.Numbered:
+	case command.HoldAcquire, command.JobAcquire, command.Numbered:
 		return
 	case command.HoldRelease:
 		if !reply.IsError() {

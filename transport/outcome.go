@@ -124,6 +124,8 @@ var Outcomes = []Outcome{
 		"The state has reached its size or memory limit. Releases, renewals and deletions still work."},
 	{command.CodeQuota, "quota", true, 429, RetryLater,
 		"The user has reached a quota or rate limit on this node. Releases and renewals still work."},
+	{command.CodeDone, "done", true, 409, RetryNever,
+		"This run of the job has already succeeded. Skip its work."},
 }
 
 // What only an HTTP door says, of a request that has not become a command, or of an answer that could not be told. No reply carries it, so it has no number and no first word.

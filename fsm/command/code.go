@@ -47,6 +47,9 @@ const (
 	CodeNotBusy      Code = 33 // SCRIPT KILL found nothing to end
 	CodeOutOfMemory  Code = 34 // the state is as large as it may be, and the command adds to it
 	CodeQuota        Code = 35 // the user has as much of the node as it may; nothing was proposed
+
+	// Scheduled jobs.
+	CodeDone Code = 36 // the run has already succeeded
 )
 
 var prefixes = [...]string{
@@ -86,6 +89,7 @@ var prefixes = [...]string{
 	CodeNotBusy:        "NOTBUSY",
 	CodeOutOfMemory:    "OOM",
 	CodeQuota:          "QUOTA",
+	CodeDone:           "DONE",
 }
 
 // Codes lists every code, in order, so that tables elsewhere can be tested for completeness. Some numbers are not given out.

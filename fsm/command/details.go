@@ -20,6 +20,13 @@ func (d *Details) Number(key string, n int64) *Details {
 	return d
 }
 
+// Bool adds a boolean.
+func (d *Details) Bool(key string, value bool) *Details {
+	d.key(key)
+	d.json = strconv.AppendBool(d.json, value)
+	return d
+}
+
 // Token adds a fencing token, as a text, since many readers of JSON cannot hold all of its digits in a number.
 func (d *Details) Token(key string, token Token) *Details {
 	return d.Text(key, strconv.FormatUint(uint64(token), 10))

@@ -101,7 +101,8 @@ func (o *Numbered) code(c *coder) {
 // Numberable reports whether ops of the kind may stand in a Numbered.
 func Numberable(kind Kind) bool {
 	switch kind {
-	case KindHoldAcquire, KindHoldRenew, KindHoldRelease, KindHoldDescribe, KindElectionTransfer:
+	case KindHoldAcquire, KindHoldRenew, KindHoldRelease, KindHoldDescribe, KindElectionTransfer,
+		kindJobAcquire:
 		return true
 	}
 	return false

@@ -46,6 +46,9 @@ func SinceOf(op Op) uint32 {
 	if confined, is := op.(Confined); is && confined.Op != nil {
 		version = max(version, SinceOf(confined.Op))
 	}
+	if numbered, is := op.(Numbered); is && numbered.Op != nil {
+		version = max(version, SinceOf(numbered.Op))
+	}
 	if transaction, is := op.(Transaction); is {
 		for _, inner := range transaction.Ops {
 			version = max(version, SinceOf(inner))

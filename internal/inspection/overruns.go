@@ -43,6 +43,8 @@ func (h *Holds) examineRequest() {
 			h.extended(op.Name)
 		case command.HoldRelease:
 			h.nativeRequest(op.Name, op.Hold, op.By.Session, LateRelease)
+		case command.JobDone:
+			h.nativeRequest(op.Name, command.HoldRef{Token: op.Token}, op.By.Session, LateRelease)
 		case command.LockRelease:
 			h.nativeRequest(op.Name, command.HoldRef{Token: op.Token}, op.Session, LateRelease)
 		case command.HoldRenew:
