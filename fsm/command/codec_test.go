@@ -15,6 +15,9 @@ func samples() []Op {
 	list := append(poolSamples(position, secret), []Op{
 		Tick{HashIndex: 9, Hash: 1<<64 - 1}, Expire{}, ClockOffset{Milliseconds: -5}, Identity{"id", "name"}, Setting{"key", "value"},
 		RaiseVersion{7}, RaiseTokens{1 << 50}, TokenInfo{}, Outages{6000},
+		JobAcquire{HoldAcquire{Names: []string{"job"}}, true, JobRun{"tick", 1000, 500, 9}, 7},
+		JobDone{"job", 77, JobRun{"tick", 1000, 500, 9}, 8, Credentials{position, secret}, "owner", true},
+		JobList{"job", 10, "j*"}, JobForget{"j*", "cursor", "why", "ada"},
 		SessionOpen{secret, 10_000, "worker", []byte("meta"), true}, SessionKeepAlive{position, secret}, SessionClose{position, secret},
 		LockAcquire{"job", position, secret, "owner", 5000, 100}, LockRenew{"job", 77, 5000}, LockRelease{"job", 77, position, secret}, LockCancel{"job", position},
 		Set{name, []byte("me"), IfEqual, []byte("old"), Expiry{ExpiryAbsolute, -1}, SetReplyOld}, Get{name}, GetDelete{name},

@@ -14,11 +14,17 @@ type Acquisition struct {
 
 	ticket *Ticket
 	caller Caller
-	owned  bool // it is sent as a HoldAcquireOwned
+	owned  bool        // it is sent as a HoldAcquireOwned
+	job    *jobOptions // nil for a plain lock
 }
 
 // Wrapped is the op as it goes to the node.
 func (a *Acquisition) Wrapped() command.Op {
+	if a.job != nil {
+		return a.Number.Wrap(a.Op.By, command.JobAcquire{
+			Acquire: a.Op, Owned: a.owned, Run: a.job.run, AgeMilliseconds: a.job.ageMs,
+		})
+	}
 	if a.owned {
 		return command.HoldAcquireOwned(a.Op)
 	}
@@ -74,6 +80,9 @@ func (a *Acquisition) check(o *options) {
 		o.fail(errorf("%s takes REENTRANT only together with OWNER and REQUEST, so that a retry is not counted twice", o.command))
 	}
 	a.Number.check(o, a.Op.By)
+	if a.job != nil {
+		a.checkJob(o)
+	}
 }
 
 // Acquire reads LOCK.ACQUIRE.
@@ -84,7 +93,7 @@ func Acquire(database uint8, argv [][]byte) (*Acquisition, *command.Reply) {
 			a.Op.Mode = command.Shared
 			return true
 		}
-		return false
+		return a.jobOption(o)
 	})
 }
 

@@ -36,7 +36,7 @@ func (a *Acquisition) wait(
 	ctx context.Context, s *Service, lane uint64, client Client,
 ) command.Reply {
 	name, deadline := a.Op.Names[0], time.Now().Add(milliseconds(a.Op.WaitMilliseconds))
-	for {
+	for sent := time.Now(); ; {
 		if a.isRetriedByOwner() && client.Gone() {
 			a.ticket.End()
 			return errGone() // a retry may already have taken and released the lock
@@ -64,6 +64,9 @@ func (a *Acquisition) wait(
 			return errWaitEnded(name)
 		}
 		a.Op.WaitMilliseconds = leftMs
+		if a.job != nil && a.job.run.Tick == "" {
+			a.job.ageMs, sent = a.job.ageMs+time.Since(sent).Milliseconds(), time.Now()
+		}
 		a.ticket = a.caller.Account.reserveWaiter()
 	}
 }
@@ -82,6 +85,9 @@ func (s *Service) isAttemptOutdated(ctx context.Context, lane uint64, call Call)
 		call.Op = a.Wrapped()
 	}
 	op, owned := call.Op.(command.HoldAcquireOwned)
+	if job := call.job; job != nil && job.owned {
+		op, owned = command.HoldAcquireOwned(job.Op), true
+	}
 	if !owned {
 		return false
 	}

@@ -12,6 +12,8 @@ import (
 type Call struct {
 	// Op is what the node runs. It is nil if Wait is set.
 	Op command.Op
+	// First, if it is not nil, runs on the same lane just before Op.
+	First *Step
 	// Wait is set if the call blocks, or needs more than one op.
 	Wait Wait
 
@@ -23,6 +25,24 @@ type Call struct {
 
 	answer func(command.Reply) command.Reply // transforms the node's reply; may be nil
 	filter func(command.Reply) command.Reply // runs before answer, and for errors too; may be nil
+	job    *Acquisition                      // if the call is the acquire of a job
+}
+
+// Step is an op whose reply does not go to the client. The listener passes the reply, or the refusal
+// of the op, to Answered before it handles that of the next op.
+type Step struct {
+	Op       command.Op
+	Answered func(command.Reply)
+}
+
+// then returns the call with a further filter.
+func (c Call) then(next func(command.Reply) command.Reply) Call {
+	if first := c.filter; first != nil {
+		c.filter = func(reply command.Reply) command.Reply { return next(first(reply)) }
+	} else {
+		c.filter = next
+	}
+	return c
 }
 
 // Changes reports whether the node's reply must be passed through Answered.
@@ -79,7 +99,11 @@ func (s *Service) Read(
 	if denial != nil {
 		call.filter = conceal(call.Op, *denial)
 	}
-	return who.Ticket.track(call), nil
+	call = who.Ticket.track(call)
+	if call.job != nil {
+		return s.adaptJob(call)
+	}
+	return call, nil
 }
 
 // OnlyReads is the error for a reader that runs a command that writes.
@@ -155,16 +179,23 @@ func acquire(parse func(uint8, [][]byte) (*Acquisition, *command.Reply)) parser 
 		}
 		a.caller = r.who
 		a.owned = a.isRetriedByOwner() && a.Op.By.Session.IsZero()
+		var call Call
+		if a.job != nil {
+			call.job, refusal = a, a.job.authorize(r, a.Op.Names[0])
+		}
 		switch {
 		case a.Op.WaitMilliseconds == 0:
 			service := r.service
-			return Call{Op: a.Wrapped(), filter: func(reply command.Reply) command.Reply {
+			call.Op = a.Wrapped()
+			call.filter = func(reply command.Reply) command.Reply {
 				return service.explainHeld(a.caller.Account, a.Op.Names, reply)
-			}}, nil
+			}
 		case a.Async:
-			return Call{Op: a.Wrapped(), Beside: a.Op.Names[0]}, nil
+			call.Op, call.Beside = a.Wrapped(), a.Op.Names[0]
+		default:
+			call.Wait = a
 		}
-		return Call{Wait: a}, nil
+		return call, refusal
 	}
 }
 
@@ -193,7 +224,12 @@ func parseLockList(r request) (Call, *command.Reply) {
 	if refusal != nil || r.who.Account.UsesAll() {
 		return Call{Op: op}, refusal
 	}
-	return Call{Wait: filteredLockList{op: op.(command.LockList), account: r.who.Account}}, nil
+	list := op.(command.LockList)
+	page := func(cursor string) command.Op {
+		list.Cursor = cursor
+		return list
+	}
+	return Call{Wait: filteredList{page, list.Cursor, "locks", r.who.Account}}, nil
 }
 
 // parseCandidates parses ELECTION.CANDIDATES, which returns the waiters of LOCK.INFO.

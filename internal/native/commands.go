@@ -68,7 +68,7 @@ func class(flags, categories string) cmdinfo.Class {
 var commands = func() map[string]spec {
 	all := map[string]spec{}
 	for _, family := range []map[string]spec{
-		lockCommands, sessionCommands, clusterCommands, poolCommands,
+		lockCommands, sessionCommands, clusterCommands, poolCommands, jobCommands,
 	} {
 		maps.Copy(all, family)
 	}
@@ -78,7 +78,8 @@ var commands = func() map[string]spec {
 // groups has the group that COMMAND DOCS shows, by the first part of a name.
 var groups = map[string]string{
 	"LOCK": "lock", "SEMAPHORE": "lock", "FENCE": "lock", "ELECTION": "election",
-	"SESSION": "session", "EVENTS": "events", "COORDD": "coordd", "MOVE": "coordd", "POOL": "coordd",
+	"JOB": "lock", "SESSION": "session", "EVENTS": "events",
+	"COORDD": "coordd", "MOVE": "coordd", "POOL": "coordd",
 }
 
 // Catalog describes every native command, in no particular order.

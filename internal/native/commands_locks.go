@@ -6,9 +6,10 @@ import "github.com/coordd/coordd/internal/cmdinfo"
 var lockCommands = map[string]spec{
 	"LOCK.ACQUIRE": {
 		-2, roleUser, addsLock, blockingWrite, firstName, acquire(Acquire),
-		"name [SHARED] " + cmdinfo.AcquireOptions,
+		"name [SHARED] " + cmdinfo.AcquireOptions + " [<TICK tick | PERIOD ms [AGE ms]> [KEEP ms]]",
 		"Acquires a lock for a TTL or for the life of a session, and returns its fencing token. " +
-			"WAIT joins the first-in, first-out queue.",
+			"WAIT joins the first-in, first-out queue. With TICK or PERIOD it starts a run of a " +
+			"job, unless that is done.",
 	},
 	"LOCK.MACQUIRE": {
 		-4, roleUser, addsLock, blockingWrite, listedNames, acquire(AcquireSet),

@@ -47,6 +47,8 @@ func (s *Service) Observe(who Caller, op command.Op, reply *command.Reply) {
 		s.observeAcquire(who, &op, reply)
 	case command.HoldAcquireOwned:
 		s.observeAcquire(who, (*command.HoldAcquire)(&op), reply)
+	case command.JobAcquire:
+		s.observeAcquire(who, &op.Acquire, reply)
 	case command.HoldRenew:
 		s.claim(who, "waiter", reply, 0)
 	case command.SessionOpen, command.SessionOpenEarly, command.SessionRenew:

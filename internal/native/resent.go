@@ -13,9 +13,11 @@ type Pipeline struct {
 	err    error
 }
 
-// IsResent reports whether a command repeats one that has already run. A limit must not refuse such
-// a command, because its client would conclude that it does not hold the lock. The arguments are
-// those of Read. The first attempt may have gone through another node, so IsResent can wait a few
+// IsResent reports whether a command repeats one that has already run, or asks for a run of a job
+// that is done. A limit must not refuse such a command, because its client would conclude that it
+// does not hold the lock, or that the run is still due. The arguments are those of Read.
+//
+// The first attempt may have gone through another node, so IsResent can wait a few
 // seconds for this node to catch up. It returns an error if there is no leader.
 func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byte) (bool, error) {
 	row := commands[name]
@@ -37,7 +39,7 @@ func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byt
 
 func canBeResent(op command.Op) bool {
 	switch op := op.(type) {
-	case command.Numbered, command.HoldAcquireOwned:
+	case command.Numbered, command.HoldAcquireOwned, command.JobAcquire:
 		return true
 	case command.HoldAcquire:
 		return op.Owner != ""

@@ -40,9 +40,19 @@ func (a *Account) HearsAllOf(pattern string) bool {
 // Runs reports whether the account may run a command, in lower case.
 func (a *Account) Runs(name string) bool {
 	commands := a.permissions.Commands
-	// POOL.SYNC combines commands, and a list of those stays enough for a worker.
-	return commands.Has(name) || name == "pool.sync" &&
-		commands.Has("pool.join") && commands.Has("pool.assignment") && commands.Has("pool.ack")
+	if commands.Has(name) {
+		return true
+	}
+	earlier, included := includedIn[name]
+	return included && !slices.ContainsFunc(earlier, func(c string) bool { return !commands.Has(c) })
+}
+
+// includedIn has the commands that do the work of earlier ones. The permissions for all of those
+// include the new command, so that stored lists of commands keep working.
+var includedIn = map[string][]string{
+	"pool.sync": {"pool.join", "pool.assignment", "pool.ack"},
+	"job.done":  {"lock.acquire"},
+	"job.list":  {"lock.list"},
 }
 
 // RunsNested is Runs for a command in a script or a transaction.
@@ -99,27 +109,29 @@ func (a *Account) filterRows(reply command.Reply) command.Reply {
 	return reply
 }
 
-// filteredLockList is LOCK.LIST for an account with restricted names. The cursor is a name too, so
-// a page ends at the last name that the caller may see. Only the last page can be empty.
-type filteredLockList struct {
-	op      command.LockList
+// filteredList is LOCK.LIST or JOB.LIST for an account with restricted names. The cursor is a name
+// too, so a page ends at the last name that the caller may see. Only the last page can be empty.
+type filteredList struct {
+	page    func(cursor string) command.Op
+	cursor  string
+	field   string // of the reply, which has the rows
 	account *Account
 }
 
 // Option implements Wait.
-func (filteredLockList) Option() string { return "" }
+func (filteredList) Option() string { return "" }
 
-func (l filteredLockList) wait(
+func (l filteredList) wait(
 	ctx context.Context, s *Service, lane uint64, _ Client,
 ) command.Reply {
-	for op := l.op; ; {
-		reply := s.execute(ctx, lane, op)
+	for {
+		reply := s.execute(ctx, lane, l.page(l.cursor))
 		cursor, found := reply.Lookup("cursor")
 		if !found {
 			return reply
 		}
 		reply = l.account.filterRows(reply)
-		rows, _ := reply.Lookup("locks")
+		rows, _ := reply.Lookup(l.field)
 		if len(cursor.Text) == 0 {
 			return reply
 		}
@@ -132,7 +144,7 @@ func (l filteredLockList) wait(
 				}
 			}
 		}
-		op.Cursor = string(cursor.Text)
+		l.cursor = string(cursor.Text)
 	}
 }
 

@@ -51,6 +51,8 @@ type Service struct {
 	inspector     inspection.Node
 	recorder      *inspection.Recorder
 
+	jobsVersion atomic.Bool // see hasJobs
+
 	scanning chan struct{} // held during a scan of all names
 
 	leaseRefusals   leaseRefusals
@@ -189,6 +191,11 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.killed, cancel)()
+	if first := call.First; first != nil {
+		reply := s.execute(ctx, lane, first.Op)
+		s.Observe(who, first.Op, &reply)
+		first.Answered(reply)
+	}
 	reply := s.execute(ctx, lane, call.Op)
 	s.Observe(who, call.Op, &reply)
 	return call.Answered(reply)

@@ -24,11 +24,13 @@ func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	waits := false
 	// LOCK.AWAIT needs no secret, so it must not let a client end the wait of another.
 	_, onlyReads := call.Op.(command.HoldOutcome)
+	c.runFirst(call, argumentBytes)
 	c.run(call.Op, argumentBytes, func(_ *connection, reply command.Reply) answer {
+		reply = call.Answered(reply)
 		if waiter, waits = native.WaiterOf(reply); waits && !onlyReads {
 			c.openWaits.add(waiter, call.Beside)
 		}
-		return answer{reply: call.Answered(reply)}
+		return answer{reply: reply}
 	})
 	// The push comes behind the answer, so it is not waited for before that is on its way.
 	c.batch.slots[len(c.batch.slots)-1].after = func() {

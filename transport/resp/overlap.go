@@ -52,9 +52,11 @@ func (o *overlap) needsOrder(op command.Op) bool {
 	if kind := op.Kind(); kind == command.KindHoldCheck || kind == command.KindSessionRenew {
 		return !o.checks
 	}
+	if _, finishesJob := op.(command.JobDone); finishesJob {
+		return false
+	}
 	numbered, ok := op.(command.Numbered)
-	return !ok ||
-		numbered.Op.Kind() != command.KindHoldAcquire && numbered.Op.Kind() != command.KindHoldRelease
+	return !ok || !isAcquire(numbered.Op) && numbered.Op.Kind() != command.KindHoldRelease
 }
 
 // mayOverlap reports whether the batch may run concurrently. Quotas and tracking identify a

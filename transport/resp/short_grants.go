@@ -21,7 +21,15 @@ func (c *connection) chooseGrants(capabilities [][]byte) {
 // session, so the client knows the hold's deadline from its keepalives.
 func isNumberedAcquire(op command.Op) bool {
 	numbered, ok := op.(command.Numbered)
-	return ok && numbered.Op.Kind() == command.KindHoldAcquire
+	return ok && isAcquire(numbered.Op)
+}
+
+func isAcquire(op command.Op) bool {
+	switch op.(type) {
+	case command.HoldAcquire, command.JobAcquire:
+		return true
+	}
+	return false
 }
 
 // appendShortGrant appends only those fields of a grant that the client cannot derive from its
@@ -48,7 +56,7 @@ func appendShortGrant(to []byte, protocol wire.Protocol, reply command.Reply) ([
 // inShortGrant reports whether a field name and its value belong to a short grant.
 func inShortGrant(pair []command.Reply) bool {
 	switch string(pair[0].Text) {
-	case "token", "waiter":
+	case "token", "waiter", "began_ms":
 		return true
 	case "until_ms", "waited_ms":
 		return pair[1].Integer != 0

@@ -1,0 +1,159 @@
+package native
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// jobOptions are the options that name a run of a job.
+type jobOptions struct {
+	run   command.JobRun
+	ageMs int64
+	// defaultKeep reports that the client has left the time of the mark to the cluster.
+	defaultKeep bool
+}
+
+// runOption takes TICK, PERIOD or KEEP.
+func (j *jobOptions) runOption(o *options) bool {
+	return o.text("tick", "a tick", command.MaxNameBytes, &j.run.Tick) ||
+		o.milliseconds("period", "PERIOD", command.MinJobPeriod, command.MaxJobPeriod,
+			&j.run.PeriodMilliseconds) ||
+		o.milliseconds("keep", "KEEP", command.MinJobKeep, command.MaxJobKeep, &j.run.KeepMilliseconds)
+}
+
+// check completes and checks the run. periodOnly is the command's option that a tick does not take.
+func (j *jobOptions) check(o *options, job, periodOnly string) {
+	hasTick := slices.Contains(o.seen, "tick")
+	switch {
+	case hasTick == slices.Contains(o.seen, "period"):
+		o.fail(errorf("%s takes either TICK or PERIOD for a job; see HELP %s", o.command, o.command))
+	case hasTick && slices.Contains(o.seen, periodOnly):
+		o.fail(errorf("%s takes %s only together with PERIOD", o.command, strings.ToUpper(periodOnly)))
+	}
+	j.defaultKeep = j.run.KeepMilliseconds == 0
+	j.run.KeepMilliseconds = cmp.Or(j.run.KeepMilliseconds, command.DefaultJobKeep)
+	o.check(j.run.Check(job))
+}
+
+// authorize checks the caller's right to the name of the mark, and adds the node's limit to the run.
+func (j *jobOptions) authorize(r request, job string) *command.Reply {
+	j.run.MaxStateBytes = r.service.maxStateBytes
+	account := r.who.Account
+	if j.run.Tick != "" && !account.UsesAll() && !account.Uses(command.MarkName(job, j.run.Tick)) {
+		return new(command.Errorf(command.CodeNoPermission, "No permissions to access a key: a run "+
+			"with a tick also needs the name %q", command.MarkName(job, j.run.Tick)))
+	}
+	return nil
+}
+
+// jobOption takes an option of LOCK.ACQUIRE that makes it the acquire of a job.
+func (a *Acquisition) jobOption(o *options) bool {
+	word := o.left[0]
+	if !is(word, "tick") && !is(word, "period") && !is(word, "keep") && !is(word, "age") {
+		return false
+	}
+	if a.job == nil {
+		a.job = new(jobOptions)
+	}
+	return a.job.runOption(o) || o.milliseconds("age", "AGE", 0, math.MaxInt64/2, &a.job.ageMs)
+}
+
+func (a *Acquisition) checkJob(o *options) {
+	if a.Op.Mode != command.Exclusive || a.Op.AtLeast != 0 || a.Op.Reentrant {
+		o.fail(errorf("%s does not take SHARED, ATLEAST or REENTRANT for a job", o.command))
+	}
+	a.job.check(o, a.Op.Names[0], "age")
+}
+
+// parseJobDone parses JOB.DONE.
+func parseJobDone(r request) (Call, *command.Reply) {
+	op := command.JobDone{Name: string(r.argv[1])}
+	var hold command.HoldRef
+	var job jobOptions
+	o := holdOptions(r.database, "JOB.DONE", r.argv, 3, &hold)
+	for o.more() {
+		switch {
+		case job.runOption(o), o.milliseconds("began", "BEGAN", 0, math.MaxInt64, &op.Began),
+			o.session(&op.By), o.text("owner", "an owner", command.MaxOwnerBytes, &op.Owner):
+		case o.flag("close"):
+			op.Close = true
+		default:
+			o.unknown()
+		}
+	}
+	job.check(o, op.Name, "began")
+	switch {
+	case hold.Token == 0:
+		o.fail(errorf("JOB.DONE needs the token of the grant, not its waiter ID"))
+	case job.run.Tick == "" && op.Began == 0:
+		o.fail(errorf("JOB.DONE with PERIOD needs BEGAN with the began_ms of the grant"))
+	case op.Close && op.By.Session.IsZero():
+		o.fail(errorf("JOB.DONE takes CLOSE only together with SESSION"))
+	}
+	o.check(job.authorize(r, op.Name))
+	op.Token, op.Run = hold.Token, job.run
+	switch {
+	case o.failed || r.service.hasJobs():
+		return Call{Op: op}, o.problem()
+	case !job.worksWithLocks():
+		return Call{Op: op, filter: r.service.explainVersion}, nil
+	}
+	return r.service.finishWithLocks(op)
+}
+
+// parseJobList parses JOB.LIST.
+func parseJobList(r request) (Call, *command.Reply) {
+	var op command.JobList
+	count := uint64(DefaultCount)
+	o := &options{command: "JOB.LIST", left: r.argv[1:]}
+	for o.more() {
+		if !o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor) &&
+			!o.number("count", 1, command.MaxListCount, &count) &&
+			!o.text("match", "a pattern", command.MaxPatternBytes, &op.Match) {
+			o.unknown()
+		}
+	}
+	op.Count = int64(count)
+	if r.who.Account.UsesAll() {
+		return Call{Op: op}, o.problem()
+	}
+	page := func(cursor string) command.Op {
+		op.Cursor = cursor
+		return op
+	}
+	return Call{Wait: filteredList{page, op.Cursor, "jobs", r.who.Account}}, o.problem()
+}
+
+// parseJobForget parses JOB.FORGET.
+func parseJobForget(r request) (Call, *command.Reply) {
+	op := command.JobForget{Match: string(r.argv[1]), Actor: r.who.actor()}
+	o := &options{command: "JOB.FORGET", left: r.argv[2:]}
+	for o.more() {
+		if !o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason) &&
+			!o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor) {
+			o.unknown()
+		}
+	}
+	prefix := op.Match
+	if i := strings.IndexAny(prefix, `*?[\`); i >= 0 {
+		prefix = prefix[:i]
+	}
+	switch account := r.who.Account; {
+	case op.Match == "" || len(op.Match) > command.MaxPatternBytes:
+		o.fail(errorf("JOB.FORGET takes a pattern of 1 to %d bytes", command.MaxPatternBytes))
+	case op.Reason == "":
+		o.fail(errorf("JOB.FORGET needs REASON text for the audit log"))
+	case prefix == op.Match && account.Uses(prefix), account.UsesAllOf(prefix):
+	default:
+		o.fail(NoName())
+	}
+	if op.Cursor != "" {
+		return Call{Op: op}, o.problem()
+	}
+	return r.logged(op, "began to remove marks of jobs", "match", op.Match, "reason", op.Reason),
+		o.problem()
+}
