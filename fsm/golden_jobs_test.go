@@ -29,7 +29,7 @@ func (s *scenario) fillJobTables() {
 	}
 	s.seal(acquire("1"), acquire("1"), acquire("2"))
 	s.seal(command.JobDone{
-		Name: "golden:daily", Token: s.machine.token(),
+		Name: "golden:daily", Token: s.machine.state.token(),
 		Run: command.JobRun{Tick: "1", KeepMilliseconds: 90_000},
 	})
 }

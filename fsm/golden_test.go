@@ -158,6 +158,7 @@ func goldenLog(t *testing.T) []byte {
 	})
 	s.fillPolicyTables()
 	s.fillMoveTable()
+	s.fillJobTables()
 	s.fillHoldTables()
 	s.seal(blockingPop("golden:queue"), blockingPop("golden:queue"), push("golden:queue", "a"))
 	s.seal(command.ScriptCache{Source: []byte("return 4")})
@@ -272,6 +273,7 @@ func goldenOps(t *testing.T) []command.Op {
 	}
 	ops = append(ops, goldenForceOps()...)
 	ops = append(ops, goldenLatePoolOps(session)...)
+	ops = append(ops, goldenJobOps()...)
 	again := owned
 	again.Reply = command.SetReplyOld
 	return append(ops, owned, again, goldenRecords(), command.Confined{

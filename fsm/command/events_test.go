@@ -53,7 +53,8 @@ func TestElementsAndSeedsAreDeclared(t *testing.T) {
 			t.Errorf("%T has a seed but no withSeed method", op)
 		}
 		if _, declared := op.(hasElements); declared || SinceOf(op) == 1 || op.Kind() == KindScript ||
-			op.Kind() == KindScriptCache || op.Kind() == kindHoldAcquireOwned { // these have own limits
+			op.Kind() == KindScriptCache || op.Kind() == kindHoldAcquireOwned ||
+			op.Kind() == kindJobAcquire { // these have own limits
 			continue
 		}
 		for field := range of.Fields() {

@@ -56,7 +56,7 @@ func (o *overlap) needsOrder(op command.Op) bool {
 		return false
 	}
 	numbered, ok := op.(command.Numbered)
-	return !ok || !isAcquire(numbered.Op) && numbered.Op.Kind() != command.KindHoldRelease
+	return !ok || !acquiresLock(numbered.Op) && numbered.Op.Kind() != command.KindHoldRelease
 }
 
 // mayOverlap reports whether the batch may run concurrently. Quotas and tracking identify a

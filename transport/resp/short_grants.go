@@ -21,10 +21,10 @@ func (c *connection) chooseGrants(capabilities [][]byte) {
 // session, so the client knows the hold's deadline from its keepalives.
 func isNumberedAcquire(op command.Op) bool {
 	numbered, ok := op.(command.Numbered)
-	return ok && isAcquire(numbered.Op)
+	return ok && acquiresLock(numbered.Op)
 }
 
-func isAcquire(op command.Op) bool {
+func acquiresLock(op command.Op) bool {
 	switch op.(type) {
 	case command.HoldAcquire, command.JobAcquire:
 		return true

@@ -288,7 +288,8 @@ func (n *Node) Await(ctx context.Context, name string, waiter command.WaiterID) 
 // outcome is how a wait ended, if it has. mu is held.
 func (n *Node) outcome(name string, waiter command.WaiterID) (command.Reply, bool) {
 	reason, gone := n.gone[waiter]
-	if reply, done := n.machine.WaiterOutcome(name, waiter); !gone || fsm.IsAbandoned(reply) {
+	if reply, done := n.machine.WaiterOutcome(name, waiter); !gone || fsm.IsAbandoned(reply) ||
+		reason == fsm.ReasonDone {
 		return reply, done
 	}
 	switch reason {
