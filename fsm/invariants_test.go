@@ -41,6 +41,7 @@ func checkInvariants(m *machine) error {
 	c.hints(s)
 	c.collections(s)
 	c.pops(s)
+	c.jobs(s)
 	c.expect(s.journal.Mark() == 0 && !s.journal.Recording(), "the journal still records")
 	return c.problem
 }

@@ -22,7 +22,7 @@ type swarmWorkload struct {
 	deferred  []command.Command  // that were answered "again"
 
 	// The seed's rates, in percent.
-	native, nativeBursts, blocking, restricted, expires, probes int
+	native, nativeBursts, jobs, blocking, restricted, expires, probes int
 }
 
 func newSwarmWorkload(seed uint64) *swarmWorkload {
@@ -34,6 +34,7 @@ func newSwarmWorkload(seed uint64) *swarmWorkload {
 			return int64(s.now) + s.machine.ClockOffset()
 		}}),
 		native: oneOf(0, 0, 20, 70), nativeBursts: oneOf(0, 0, 0, 2), blocking: oneOf(0, 80),
+		jobs:       oneOf(0, 0, 30, 80),
 		restricted: oneOf(0, 0, 10), expires: oneOf(0, 10, 50), probes: oneOf(0, 100, 100),
 	}
 	version := NewestVersion
@@ -75,6 +76,9 @@ func (w *swarmWorkload) next(requests []swarm.Request) (log []command.Command, r
 		if c.Op.ReadOnly() {
 			reads = append(reads, c.Op)
 		}
+	}
+	for w.chance(w.jobs) {
+		add(w.jobOp())
 	}
 	if w.chance(w.nativeBursts) {
 		fill := thresholdFills[[]string{"readers", "waiters", "locks of a session"}[w.pick(3)]]

@@ -149,18 +149,22 @@ func (s *scenario) endEverything() error {
 			return len(names) < 500
 		})
 		if len(names) == 0 && state.deadlines.Len()+state.popDeadlines.Len() == 0 &&
-			!s.machine.HasWork() {
+			state.jobDeadlines.Len() == 0 && !s.machine.HasWork() {
 			break
 		}
 		if entries > 1000 {
 			return fmt.Errorf("the machine still has work after %d entries", entries)
 		}
 		s.now += 100_000
+		if due, found := state.jobDeadlines.FirstKey(); found && state.deadlines.Len() == 0 {
+			s.now = max(s.now, due.at) // the room of a lost run lasts for a day
+		}
 		s.seal(command.Expire{}, command.Delete{Names: names})
 	}
 	for _, table := range append(state.collectionTables.list(), state.names, state.waiters,
 		state.sessions, state.results, state.belongings, state.locks, state.acquires, state.holders,
-		state.owners, state.losses, state.pops, state.popQueues, state.origins, state.originKeys) {
+		state.owners, state.losses, state.pops, state.popQueues, state.origins, state.originKeys,
+		state.marks, state.jobs, state.runs, state.skipped) {
 		if rows := table.Snapshot().Rows; rows > 0 {
 			return fmt.Errorf("table %d keeps %d rows", table.ID(), rows)
 		}
