@@ -118,7 +118,7 @@ func (s *reader) heldByOthers(key nameKey) (reply command.Reply, reserved string
 func (s *reader) reservedBecause(key nameKey) string {
 	cause, until := "handover", command.Instant(0)
 	if _, _, marked := s.markNamed(key.key); marked {
-		cause = "floor" // as for a mark that is a lock
+		cause = causeMinimum // as for a mark that is a lock
 	}
 	s.eachHolder(key, func(_ command.WaiterID, a acquireRecord) bool {
 		if end := s.reservationEnd(&a); a.stage == stageGhost && end > until {

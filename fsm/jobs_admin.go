@@ -192,8 +192,8 @@ func (e *effects) forgetMarkLocks(f *forgetting) {
 		}
 		if _, _, isMark := command.SplitMarkName(key.key); isMark && record.isReserved() {
 			s.eachHolder(key, func(id command.WaiterID, a acquireRecord) bool {
-				if a.cause() == "floor" && a.modeName() == command.Exclusive.String() &&
-					a.token <= f.token && a.deadline > s.now && f.selects(key.key) {
+				if s.causeOf(&a) == causeMinimum && a.modeName() == command.Exclusive.String() &&
+					a.token <= f.token && s.reservationEnd(&a) > s.now && f.selects(key.key) {
 					ids = append(ids, id)
 				}
 				return false
