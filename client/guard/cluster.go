@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 
+	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -51,22 +54,60 @@ type Asker interface {
 }
 
 // Cluster verifies fences by asking the cluster. The answer is linearizable: it was true at some moment between question and answer.
+//
+// It also accepts the current token of a pool's partition, under the name POOL/NUMBER. For that,
+// the user needs the command FENCE.CHECK besides FENCE.
 func Cluster(cluster Asker) Verify {
 	return Verify(func(ctx context.Context, fence Fence) error {
-		answer, err := cluster.Do(ctx, "FENCE", fence.lock)
-		if err != nil {
-			return fmt.Errorf("querying the cluster for the token of lock %q: %w", fence.lock, err)
+		err := verifyLock(ctx, cluster, fence)
+		if stale, is := errors.AsType[*StaleError](err); is && partitionName.MatchString(fence.lock) {
+			return verifyPartition(ctx, cluster, stale)
 		}
-		current, ok := answer.Int()
-		switch {
-		case answer.Type == wire.Nil:
-			return &StaleError{Fence: fence}
-		case !ok || current <= 0:
-			return fmt.Errorf("the reply to FENCE %q is not a token; is this a coordd cluster?",
-				fence.lock)
-		case uint64(current) != fence.token:
-			return &StaleError{Fence: fence, Newest: uint64(current)}
-		}
-		return nil
+		return err
 	}).Each
+}
+
+var partitionName = regexp.MustCompile(`/[0-9]{1,5}$`)
+
+func verifyLock(ctx context.Context, cluster Asker, fence Fence) error {
+	answer, err := cluster.Do(ctx, "FENCE", fence.lock)
+	if err != nil {
+		return fmt.Errorf("querying the cluster for the token of lock %q: %w", fence.lock, err)
+	}
+	current, ok := answer.Int()
+	switch {
+	case answer.Type == wire.Nil:
+		return &StaleError{Fence: fence}
+	case !ok || current <= 0:
+		return fmt.Errorf("the reply to FENCE %q is not a token; is this a coordd cluster?",
+			fence.lock)
+	case uint64(current) != fence.token:
+		return &StaleError{Fence: fence, Newest: uint64(current)}
+	}
+	return nil
+}
+
+// verifyPartition checks a fence that is not a lock's current one. FENCE knows only locks.
+func verifyPartition(ctx context.Context, cluster Asker, stale *StaleError) error {
+	fence := stale.Fence
+	answer, err := cluster.Do(ctx, "FENCE.CHECK", fence.lock, strconv.FormatUint(fence.token, 10))
+	if refused, is := errors.AsType[*client.ServerError](err); is && refused.Code == "NOPERM" {
+		// A user of locks with such names does not need that command.
+		return fmt.Errorf("%w; it was not checked as a partition's token: %s", stale, refused.Text)
+	}
+	if err != nil {
+		return fmt.Errorf("querying the cluster for the token of %q: %w", fence.lock, err)
+	}
+	if len(answer.Elements) != 1 {
+		return fmt.Errorf("the reply to FENCE.CHECK %q is not a result; is this a coordd cluster?",
+			fence.lock)
+	}
+	result := wire.FieldsOf(answer.Elements[0])
+	switch {
+	case result.Text("mode") != "partition":
+		return stale
+	case result.Flag("valid"):
+		return nil
+	}
+	return &StaleError{Fence: fence, Newest: result.Token("token")}
 }

@@ -20,7 +20,7 @@ var CheckCommand = options.Command{
 	Details: `For resources that cannot store the highest token that they have seen. TOKEN may be a
 hold ID (COORDD_LOCK_HOLD). A semaphore requires one, because its tokens do not order its
 holders. All pairs are checked at the same instant; the result may be outdated immediately
-afterwards.
+afterwards. The NAME of a pool's partition is POOL/NUMBER, such as jobs/17.
 The exit code is 0 if all are current, and 1 otherwise.`,
 	Examples: []options.Example{
 		{Line: "coordd check nightly-report 90210", Says: "is this still the holder's token?"},
