@@ -4,7 +4,6 @@ package client_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log"
 	"math/rand/v2"
 	"os"
@@ -220,15 +219,6 @@ func (handler) OnDiscard(partition int) {
 }
 
 var _ client.PoolPreparer = handler{}
-
-func checkWorker(health *client.WorkerHealth) error {
-	for _, failure := range health.Failing() {
-		if failure.Count >= 3 || errors.Is(failure.Err, client.ErrReturnedEarly) {
-			return fmt.Errorf("partition %d: %w", failure.Partition, failure.Err)
-		}
-	}
-	return nil
-}
 
 func forward(ctx context.Context, router *client.Router, key string,
 	send func(ctx context.Context, address, incarnation, key string) error,

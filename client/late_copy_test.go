@@ -298,14 +298,14 @@ var harmlessWrites = map[string]func(*lateCopy){
 	},
 	"acknowledgement of a partition": func(k *lateCopy) {
 		k.join("w1")
-		k.freezeAt("POOL.ACK")
+		k.freezeAt("RELEASED")
 		second := k.join("w2")
 		time.Sleep(4 * time.Second)
 		must(second.Leave(k.ctx)) // the first worker gets the partition back
 	},
 	"Worker.Leave": func(k *lateCopy) {
 		worker := k.join("w")
-		k.freezeAt("POOL.LEAVE")
+		k.freezeAt("LEAVING")
 		must(worker.Leave(k.ctx))
 		k.join("w")
 	},

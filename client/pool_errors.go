@@ -19,9 +19,17 @@ var (
 	// workers log the wait, and join again when the work returns.
 	ErrStuck = errors.New("the worker's work has not returned although its context has ended")
 
+	// ErrParked is within the error for a key whose partition an operator has parked. No worker
+	// serves the key until the operator resumes the partition.
+	ErrParked = errors.New("an operator has parked it")
+
 	// ErrLeft is the error of a worker that has left its pool, as it was asked to.
 	ErrLeft = errors.New("the worker has left the pool")
 )
+
+func parkedError(pool string, partition int) error {
+	return fmt.Errorf("partition %d of pool %q is not served: %w", partition, pool, ErrParked)
+}
 
 // NotOwnerError says that a worker does not serve a key now. Owner, Address and Token are what the worker believes of others; they may be old.
 type NotOwnerError struct {
@@ -32,6 +40,7 @@ type NotOwnerError struct {
 	Owner             string // empty: nobody, or not known
 	Address           string
 	Token             uint64
+	Parked            bool // see ErrParked
 
 	// Asked is the incarnation that the request was for, when it was for another one: then nothing else is told.
 	Asked string
@@ -42,6 +51,8 @@ func (e *NotOwnerError) Error() string {
 	switch {
 	case e.Asked != "":
 		return fmt.Sprintf("the request is for pool %q as made by %s; worker %q is in the one made by %s", e.Pool, e.Asked, e.Worker, e.Incarnation)
+	case e.Parked:
+		return parkedError(e.Pool, e.Partition).Error()
 	case e.Owner == "":
 		return fmt.Sprintf("worker %q does not own partition %d of pool %q, which has no known owner",
 			e.Worker, e.Partition, e.Pool)
@@ -50,6 +61,9 @@ func (e *NotOwnerError) Error() string {
 	}
 	return fmt.Sprintf("partition %d of pool %q is owned by %q (%s), not by worker %q", e.Partition, e.Pool, e.Owner, e.Address, e.Worker)
 }
+
+// Is reports whether target is [ErrParked] and the partition is parked.
+func (e *NotOwnerError) Is(target error) bool { return e.Parked && target == ErrParked }
 
 // WorkerBusyError says that another session lives under a worker's id. It is no reason to give up: the id is free when that session has ended.
 type WorkerBusyError struct {

@@ -16,6 +16,9 @@ func (c *Client) pushed(from *conn.Conn, push wire.Value) error {
 			session.lose(push.Elements[2])
 		}
 	}
+	if len(push.Elements) >= 3 && string(push.Elements[0].Text) == "sync" {
+		c.workers.notify(string(push.Elements[1].Text), string(push.Elements[2].Text))
+	}
 	if len(push.Elements) > 0 && string(push.Elements[0].Text) == "overloaded" {
 		c.admission.overloaded()
 	}

@@ -21,7 +21,7 @@ import (
 // recreated, or if the client moves to another cluster, as it does after a restore.
 type Router struct {
 	pool   *Pool
-	told   func(tableUpdate) // if set, run calls it after each update except the first table
+	worker bool // it belongs to a worker
 	table  atomic.Pointer[routes]
 	nudged chan struct{} // room for one: the table is wanted now
 	ctx    context.Context
@@ -34,10 +34,13 @@ type Router struct {
 }
 
 // Router reads the pool's table and follows it until [Router.Close]; the context bounds only the first reading.
-func (p *Pool) Router(ctx context.Context) (*Router, error) { return p.router(ctx, nil) }
+func (p *Pool) Router(ctx context.Context) (*Router, error) { return p.router(ctx, false) }
 
-func (p *Pool) router(ctx context.Context, told func(tableUpdate)) (*Router, error) {
-	r := &Router{pool: p, told: told, nudged: make(chan struct{}, 1), done: make(chan struct{}), changed: make(chan struct{})}
+func (p *Pool) router(ctx context.Context, worker bool) (*Router, error) {
+	r := &Router{
+		pool: p, worker: worker, nudged: make(chan struct{}, 1),
+		done: make(chan struct{}), changed: make(chan struct{}),
+	}
 	r.ctx, r.end = context.WithCancelCause(p.client.ctx)
 	if !p.client.work(r.run) {
 		r.end(ErrClosed)
@@ -148,12 +151,17 @@ var ErrNoOwner = errors.New("no worker serves the key")
 
 // Do calls send with the worker that owns the key. When that answers with a [*NotOwnerError], the router catches up and calls send again; when nobody owns the key it waits. It does so until the
 // context ends, at most half a minute, and then returns ErrNoOwner with the last refusal. Any other error of send is returned as it is: whether to repeat that is the caller's to know.
+//
+// If an operator has parked the key's partition, Do returns an error with [ErrParked] at once.
 func (r *Router) Do(ctx context.Context, key string, send func(ctx context.Context, to Route) error) error {
 	limited, cancel := context.WithTimeout(ctx, routePatience)
 	defer cancel()
 	for refusals := error(nil); ; {
 		changed := r.change()
 		route := r.Lookup(key)
+		if route.Parked {
+			return parkedError(r.pool.name, route.Partition)
+		}
 		wait := time.Second
 		if route.Owner.ID != "" {
 			err := send(ctx, route)

@@ -34,7 +34,7 @@ var errGap = errors.New("a change of the table does not continue it")
 // isFinal reports whether no other connection would do better. A worker outlasts a missing
 // permission, so its router must too.
 func (r *Router) isFinal(err error) bool {
-	if isDenied(err) && r.told != nil && r.table.Load() != nil {
+	if isDenied(err) && r.worker && r.table.Load() != nil {
 		return false
 	}
 	var changed *PoolChangedError
@@ -198,14 +198,11 @@ func (r *Router) take(told wire.Value) error {
 	if err != nil {
 		return err
 	}
-	isFirst := r.table.Swap(next) == nil
+	r.table.Store(next)
 	r.mu.Lock()
 	close(r.changed)
 	r.changed = make(chan struct{})
 	r.mu.Unlock()
-	if r.told != nil && !isFirst { // a worker asks for its assignment anyway when it has joined
-		r.told(update)
-	}
 	return nil
 }
 

@@ -3,7 +3,6 @@ package client
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/coordd/coordd/ring"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -43,6 +42,7 @@ type Route struct {
 	State       RouteState
 	Incarnation string // of the pool
 	Version     int64  // of the table
+	Parked      bool   // an operator has parked it; it gets no owner until it is resumed
 }
 
 // routes is one version of a pool's table. It never changes, so that a lookup takes no lock. The owners stand apart from the rest because a lookup that only needs them then stays in the cache.
@@ -53,11 +53,13 @@ type routes struct {
 	states      []RouteState
 	tokens      []uint64
 	members     []Member
+	parked      map[int]bool
 	roster      int // so many of them are members; those behind have only been seen as owners
 }
 
 func (t *routes) route(partition int) Route {
 	route := Route{Partition: partition, Token: t.tokens[partition], State: t.states[partition], Incarnation: t.incarnation, Version: t.version}
+	route.Parked = t.parked[partition]
 	if owner := t.owners[partition]; owner != 0 {
 		route.Owner = t.members[owner-1]
 	}
@@ -81,9 +83,7 @@ type tableUpdate struct {
 	staffed       bool // members are told
 	members       []Member
 	changes       []change
-
-	nextOwners     []string // workers that were asked to prepare a partition
-	reportInterval time.Duration
+	parked        map[int]bool // all parked partitions, also in a change
 }
 
 // tableUpdateOf reads a table map, and refuses one that no cluster of this protocol sends.
@@ -102,9 +102,12 @@ func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
 			u.members = append(u.members, Member{ID: string(workers.Elements[at].Text), Zone: string(workers.Elements[at+1].Text), Address: string(workers.Elements[at+2].Text)})
 		}
 	}
-	u.reportInterval = f.Duration("report_ms")
-	for pairs := f.List("preparing"); len(pairs) >= 2; pairs = pairs[2:] {
-		u.nextOwners = append(u.nextOwners, string(pairs[1].Text))
+	for _, element := range f.List("parked") {
+		if u.parked == nil {
+			u.parked = map[int]bool{}
+		}
+		partition, _ := element.Int()
+		u.parked[int(partition)] = true
 	}
 	rows := f.List("changes")
 	for at := 0; at+3 < len(rows); at += 4 {
@@ -123,6 +126,7 @@ func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
 // next is the table after an update, which must continue it.
 func (t *routes) next(u tableUpdate) (*routes, error) {
 	made := &routes{incarnation: u.incarnation, version: u.version, owners: make([]uint16, u.partitions), states: make([]RouteState, u.partitions), tokens: make([]uint64, u.partitions)}
+	made.parked = u.parked
 	slots := make(map[string]uint16, len(t.members))
 	slot := func(m Member) (uint16, error) {
 		if place, known := slots[m.ID]; known {

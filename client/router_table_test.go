@@ -77,7 +77,12 @@ func TestRouterAppliesDeltas(t *testing.T) {
 		defer finish(t, cluster, c)
 		router := startRouter(t, cluster, c)
 		a, b := Member{"a", "north", "a:1"}, Member{"b", "south", "b:1"}
-		for partition, want := range []Route{{0, a, 11, RouteOwned, "7-0", 5}, {1, b, 12, RouteOwned, "7-0", 5}, {2, a, 13, RouteDraining, "7-0", 5}, {3, Member{}, 0, RouteFree, "7-0", 5}} {
+		for partition, want := range []Route{
+			{0, a, 11, RouteOwned, "7-0", 5, false},
+			{1, b, 12, RouteOwned, "7-0", 5, false},
+			{2, a, 13, RouteDraining, "7-0", 5, false},
+			{3, Member{}, 0, RouteFree, "7-0", 5, false},
+		} {
 			if got := router.At(partition); got != want {
 				t.Errorf("got %+v, want %+v", got, want)
 			}
@@ -90,7 +95,11 @@ func TestRouterAppliesDeltas(t *testing.T) {
 		}
 		synctest.Wait()
 		b.Address = "b:2"
-		for partition, want := range []Route{{0, Member{}, 11, RouteFree, "7-0", 6}, {1, b, 12, RouteOwned, "7-0", 6}, {2, b, 16, RouteOwned, "7-0", 6}} {
+		for partition, want := range []Route{
+			{0, Member{}, 11, RouteFree, "7-0", 6, false},
+			{1, b, 12, RouteOwned, "7-0", 6, false},
+			{2, b, 16, RouteOwned, "7-0", 6, false},
+		} {
 			if got := router.At(partition); got != want {
 				t.Errorf("got %+v, want %+v", got, want)
 			}

@@ -115,10 +115,10 @@ func TestFailingLoadIsLoggedAndHandedOver(t *testing.T) {
 		w.join(t, failingLoad{})
 		time.Sleep(90 * time.Second)
 		w.wantLogged(t, "OnAssigned", 2)
-		fakePool(w.cluster, func() []byte { return assignment(6, []any{0, 11}, 0) })
+		reports := w.recordReports(assignment(6, []any{0, 11}, 0))
 		time.Sleep(15 * time.Second)
-		if got := w.cluster.commands("POOL.ACK"); got != 1 {
-			t.Errorf("the partition was released %d times", got)
+		if got := reports.read(); !strings.HasPrefix(got, "REPORT 1 STARTED RELEASED 1 0 11") {
+			t.Errorf("it reported %q", got)
 		}
 	})
 }

@@ -23,7 +23,8 @@ const (
 //
 // If work fails earlier, Run logs the error and calls it again after a pause that grows to 10 s. If
 // it returns nil, Run logs a warning and keeps the partition, but does not call work again with
-// that token. [WorkerConfig.Health] lists the partitions of both kinds.
+// that token. [WorkerConfig.Health] lists the partitions of both kinds. The cluster shows how many
+// functions have failed three times in a row, but only [WorkerConfig.Healthy] moves partitions.
 //
 // If work panics, Run ends the contexts of all partitions, and lets the panic end the process
 // within 2 s. If all calls have returned by then, the other partitions move at once, and the one

@@ -46,6 +46,18 @@ func (h *WorkerHealth) Failing() []PartitionFailure {
 	return list
 }
 
+// keepFailing returns the number of partitions whose function has failed three times in a row.
+func (h *WorkerHealth) keepFailing() (count int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, failure := range h.failures {
+		if failure.Count >= 3 {
+			count++
+		}
+	}
+	return count
+}
+
 func (h *WorkerHealth) add(partition int, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

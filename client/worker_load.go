@@ -3,9 +3,9 @@ package client
 import (
 	"context"
 	"math"
-	"strconv"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/membership"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -36,9 +36,8 @@ func (w *Worker) setReportInterval(interval time.Duration) {
 	syncutil.Signal(w.reportChanged)
 }
 
-// reportLoads sends a report in every interval, until ctx ends. It has its own goroutine so that a
-// report never delays a hand-over. A report that fails is dropped; the next one replaces it.
-func (w *Worker) reportLoads(ctx context.Context, command []string) {
+// reportLoads passes the loads to the state in every interval, until ctx ends.
+func (w *Worker) reportLoads(ctx context.Context) {
 	for {
 		w.mu.Lock()
 		interval := w.reportInterval
@@ -53,21 +52,22 @@ func (w *Worker) reportLoads(ctx context.Context, command []string) {
 		case <-w.reportChanged:
 			w.takeLoads(0) // what was counted so far belongs to no interval
 		case <-due:
-			w.sendPairs(ctx, w.pool.client.repeated(), command, w.takeLoads(interval/2))
+			loads := w.takeLoads(interval / 2)
+			w.update(func(state *membership.State) { state.SetLoads(loads) })
 		}
 	}
 }
 
 // takeLoads returns pairs of partition and load per minute, and starts counting again. It leaves
 // out the partitions that were served for less than shortest, whose rate would be a guess.
-func (w *Worker) takeLoads(shortest time.Duration) (pairs []string) {
+func (w *Worker) takeLoads(shortest time.Duration) (pairs []membership.Pair) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	for partition, h := range w.held {
 		if elapsed := now.Sub(h.counted); h.serves() && elapsed >= shortest && elapsed > 0 {
 			rate := min(math.Round(h.load/elapsed.Minutes()), maxLoad)
-			pairs = append(pairs, strconv.Itoa(partition), strconv.FormatUint(uint64(rate), 10))
+			pairs = append(pairs, membership.Pair{Partition: partition, Value: uint64(rate)})
 			h.load, h.counted = 0, now
 		}
 	}

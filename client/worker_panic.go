@@ -4,15 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/coordd/coordd/client/internal/lifecycle"
-	"github.com/coordd/coordd/transport/resp/wire"
+	"github.com/coordd/coordd/client/internal/membership"
 )
 
 // panicTimeout is how long a panic waits for the other functions and for the cluster.
 const panicTimeout = 2 * time.Second
+
+// crashReportTimeout is how long the report of Worker.Abort may delay the close of the session.
+const crashReportTimeout = time.Second
+
+// errAborted is the cause with which a worker ends after Worker.Abort.
+var errAborted = fmt.Errorf("the worker was aborted: %w", ErrClosed)
 
 // panicError is the cause with which a worker ends after the function of Run has panicked.
 type panicError struct{ partition int }
@@ -49,13 +54,19 @@ func (f *funcHandler) endAfterPanic(h *heldPartition, value any, returned chan<-
 // After a panic, the partition that caused it must not reach another worker sooner than after a
 // crash. If its data is the cause, it would otherwise kill workers faster than they restart.
 func (w *Worker) closeSession() {
-	cause, panicked := errors.AsType[*panicError](context.Cause(w.ctx))
-	if !panicked {
+	cause := context.Cause(w.ctx)
+	panicked, is := errors.AsType[*panicError](cause)
+	if !is {
+		if errors.Is(cause, errAborted) {
+			w.update((*membership.State).Crash)
+			w.sendLastReports(crashReportTimeout)
+		}
 		w.retireSession(lifecycle.WorkerEnded)
 		return
 	}
-	if w.config.Grace <= 0 || w.leaving { // leaving the pool would cancel the grace
-		_ = w.releaseAllBut(cause.partition) // on failure, they move when the session expires
+	if w.config.Grace <= 0 || w.mayHaveLeft() { // leaving the pool would cancel the grace
+		w.update(func(state *membership.State) { state.LeaveAfterPanic(panicked.partition) })
+		w.sendLastReports(panicTimeout) // on failure, the partitions move when the session expires
 	}
 	w.retireSession(lifecycle.WorkerFailed)
 }
@@ -67,24 +78,14 @@ func (w *Worker) retireSession(event lifecycle.CloseEvent) {
 	retired.closeAtExit()
 }
 
-// releaseAllBut leaves the pool, and releases every partition except one.
-func (w *Worker) releaseAllBut(kept int) error {
-	if err := w.sendLeave(); err != nil {
-		return err
-	}
-	answer, err := w.pool.askHarmlessIfLate(w.session.ctx, w.words("POOL.ASSIGNMENT")...)
-	if err != nil {
-		return err
-	}
-	var released []string
-	for pairs := wire.FieldsOf(answer).List("owned"); len(pairs) >= 2; pairs = pairs[2:] {
-		partition, _ := pairs[0].Int()
-		token, _ := pairs[1].Int()
-		if partition != int64(kept) {
-			released = append(released, strconv.FormatInt(partition, 10), strconv.FormatInt(token, 10))
+// sendLastReports sends what a worker has to report after its end, up to the first failure.
+func (w *Worker) sendLastReports(timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(w.session.ctx, timeout)
+	defer cancel()
+	for {
+		request, needed := w.nextRequest()
+		if !needed || w.take(w.send(ctx, w.session, request)) != nil {
+			return
 		}
 	}
-	how := w.pool.client.repeated().harmlessIfLate()
-	w.sendPairs(w.session.ctx, how, w.words("POOL.ACK"), released)
-	return nil
 }

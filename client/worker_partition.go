@@ -2,9 +2,10 @@ package client
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/membership"
 )
 
 // phase is where a partition is on its way through a worker.
@@ -24,8 +25,7 @@ type heldPartition struct {
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	phase   phase
-	revoked bool // it is to end as soon as it is prepared
-	working int  // so many calls of Do are under way
+	working int // so many calls of Do are under way
 	idle    chan struct{}
 
 	since      time.Time       // when the phase began
@@ -54,7 +54,36 @@ func Moving(ctx context.Context) <-chan struct{} {
 // serves reports whether work may begin.
 func (h *heldPartition) serves() bool { return h.phase == phaseServing && h.ctx.Err() == nil }
 
-// assign begins to serve a partition. It is called with mu held.
+// act carries out the decisions of the state. It is called with mu held.
+func (w *Worker) act(actions []membership.Action) {
+	for _, action := range actions {
+		switch h := w.held[action.Partition]; action.Kind {
+		case membership.Assign:
+			w.assign(action.Partition, action.Token)
+		case membership.Serve:
+			h.phase, h.load, h.counted = phaseServing, 0, time.Now()
+		case membership.Move:
+			w.move(h)
+		case membership.Lose:
+			h.end(&LostError{
+				Session: w.session.id, Name: w.pool.name + "/" + strconv.Itoa(h.number),
+				Token: h.token, Reason: LossReassigned,
+			})
+		case membership.Stop:
+			w.stop(h)
+		case membership.Prepare:
+			w.prepare(action.Partition, Member{
+				ID: action.Owner, Address: action.Address, Zone: w.router.zoneOf(action.Owner),
+			})
+		case membership.Adopt:
+			w.preparing[action.Partition].end(ErrAssigned)
+		case membership.Discard:
+			w.preparing[action.Partition].end(errHandoverCancelled)
+		}
+	}
+}
+
+// assign is called with mu held.
 func (w *Worker) assign(partition int, token uint64) {
 	h := &heldPartition{
 		worker: w, number: partition, token: token, idle: make(chan struct{}), since: time.Now(),
@@ -67,41 +96,30 @@ func (w *Worker) assign(partition int, token uint64) {
 	h.ctx = w.session.checked(h.ctx)
 	h.staying, h.work = w.session.checked(h.staying), w.session.checked(h.work)
 	w.held[partition] = h
-	waitForPreparation := w.endPreparation(partition)
+	prepared := w.preparing[partition]
 	w.serving.Go(func() {
-		waitForPreparation()
+		if prepared != nil {
+			<-prepared.finished
+		}
 		w.handler.OnAssigned(h.work, partition, token)
 		w.mu.Lock()
-		h.phase, h.load, h.counted = phaseServing, 0, time.Now()
+		defer w.mu.Unlock()
+		w.act(w.state.Assigned(partition))
 		w.signalPrepared()
-		if h.revoked {
-			w.beginEnd(h)
-		}
-		w.mu.Unlock()
 	})
 }
 
-// revoke lets a partition end in good order. It is called with mu held, and may be called again.
-func (w *Worker) revoke(h *heldPartition) {
-	if !h.revoked && w.config.CancelAfter > 0 {
+// move is called with mu held.
+func (w *Worker) move(h *heldPartition) {
+	if w.config.CancelAfter > 0 {
 		timer := time.AfterFunc(w.config.CancelAfter, func() { h.cancelWork(ErrMoving) })
 		context.AfterFunc(h.ctx, func() { timer.Stop() })
 	}
-	h.revoked = true
 	h.beginMove(ErrMoving)
-	if h.phase == phaseServing {
-		w.beginEnd(h)
-	}
 }
 
-// lose ends a partition that is another's, or nobody's: the context first. It is called with mu held.
-func (w *Worker) lose(h *heldPartition, cause error) {
-	h.end(cause)
-	w.revoke(h)
-}
-
-// beginEnd is called with mu held.
-func (w *Worker) beginEnd(h *heldPartition) {
+// stop is called with mu held.
+func (w *Worker) stop(h *heldPartition) {
 	h.phase, h.since = phaseEnding, time.Now()
 	if h.working == 0 {
 		close(h.idle)
@@ -109,47 +127,10 @@ func (w *Worker) beginEnd(h *heldPartition) {
 	w.serving.Go(func() {
 		<-h.idle
 		w.handler.OnRevoked(h.ctx, h.number, h.token)
-		w.over(h)
+		h.end(ErrHandedOver) // before the cluster is told
+		w.update(func(state *membership.State) {
+			delete(w.held, h.number)
+			w.act(state.Stopped(h.number))
+		})
 	})
-}
-
-// over lets go of a partition on which all work has stopped. Its context ends before the cluster is told.
-func (w *Worker) over(h *heldPartition) {
-	lost := h.ctx.Err() != nil
-	h.end(ErrHandedOver)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.held, h.number)
-	switch {
-	case lost:
-		w.stale = true // it may have been granted anew meanwhile
-	case w.parting != partingAway: // who restarts gives everything back at once
-		w.released[h.number] = h.token
-		w.returns = append(w.returns, strconv.Itoa(h.number), strconv.FormatUint(h.token, 10))
-	}
-	w.hurry()
-}
-
-// hear marks what the worker knows as old when a change of the table concerns it.
-func (w *Worker) hear(update tableUpdate) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	concerned := update.whole || update.staffed && !slices.ContainsFunc(update.members, func(m Member) bool { return m.ID == w.config.ID })
-	concerned = concerned || update.reportInterval != w.reportInterval ||
-		slices.Contains(update.nextOwners, w.config.ID)
-	for _, row := range update.changes {
-		concerned = concerned || w.preparing[row.partition] != nil
-		h := w.held[row.partition]
-		mine := row.owner == w.config.ID
-		switch {
-		case h == nil:
-			concerned = concerned || mine && row.token > w.released[row.partition]
-		default:
-			concerned = concerned || !mine || row.token != h.token || row.state == RouteDraining && !h.revoked
-		}
-	}
-	if concerned {
-		w.stale = true
-		w.hurry()
-	}
 }

@@ -3,12 +3,9 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"strconv"
 	"time"
 
-	"github.com/coordd/coordd/transport/resp/wire"
+	"github.com/coordd/coordd/client/internal/membership"
 )
 
 // PoolPreparer is a [PoolHandler] that warms up before it takes a partition over from a live
@@ -47,8 +44,6 @@ type preparation struct {
 	cancel   context.CancelCauseFunc
 	ended    time.Time     // when end was first called
 	finished chan struct{} // closed when the handler has returned from everything
-	token    uint64        // of the current owner
-	ready    bool          // OnPrepare has returned
 }
 
 // end is called with mu held.
@@ -57,42 +52,6 @@ func (p *preparation) end(cause error) {
 	if p.ended.IsZero() {
 		p.ended = time.Now()
 	}
-}
-
-// obeyPreparations makes the worker prepare what an assignment lists. It is called with mu held,
-// after the assigned partitions have ended their preparations.
-func (w *Worker) obeyPreparations(rows []wire.Value) error {
-	const columns = 5
-	listed := make(map[int]bool, len(rows)/columns)
-	for ; len(rows) >= columns; rows = rows[columns:] {
-		number, _ := rows[0].Int()
-		token, _ := rows[1].Int()
-		if number < 0 || number >= int64(w.partitions) || token <= 0 {
-			return fmt.Errorf("pool %q: cannot prepare partition %d of %d with token %d",
-				w.pool.name, number, w.partitions, token)
-		}
-		partition := int(number)
-		listed[partition] = true
-		waitOver, _ := rows[4].Int()
-		switch p := w.preparing[partition]; {
-		case p != nil:
-			// The cluster may have cancelled the preparation and begun it again since the last read.
-			p.token = uint64(token)
-			if p.ready && waitOver == 0 {
-				w.queueReady(partition, p)
-			}
-		case w.held[partition] == nil && w.parting == partingNot:
-			from := Member{ID: string(rows[2].Text), Address: string(rows[3].Text)}
-			from.Zone = w.router.zoneOf(from.ID)
-			w.prepare(partition, uint64(token), from)
-		}
-	}
-	for partition, p := range w.preparing {
-		if !listed[partition] {
-			p.end(errHandoverCancelled)
-		}
-	}
-	return nil
 }
 
 // zoneOf returns the zone of a member, or "" if the table does not have it.
@@ -105,70 +64,28 @@ func (r *Router) zoneOf(id string) string {
 	return ""
 }
 
-// prepare begins a preparation. It is called with mu held.
-func (w *Worker) prepare(partition int, token uint64, from Member) {
+// prepare is called with mu held.
+func (w *Worker) prepare(partition int, from Member) {
 	ctx, cancel := context.WithCancelCause(w.session.ctx)
-	p := &preparation{cancel: cancel, finished: make(chan struct{}), token: token}
+	p := &preparation{cancel: cancel, finished: make(chan struct{})}
 	w.preparing[partition] = p
 	preparer, warms := w.handler.(PoolPreparer)
 	w.serving.Go(func() {
 		if warms {
 			preparer.OnPrepare(ctx, partition, from)
 		}
-		w.mu.Lock()
-		if p.ready = ctx.Err() == nil; p.ready {
-			w.queueReady(partition, p)
-		}
-		w.mu.Unlock()
+		w.update(func(state *membership.State) { state.Prepared(partition) })
 		<-ctx.Done()
-		discarded := !errors.Is(context.Cause(ctx), ErrAssigned)
-		if warms && discarded {
+		if warms && !errors.Is(context.Cause(ctx), ErrAssigned) {
 			preparer.OnDiscard(partition)
 		}
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		delete(w.preparing, partition)
-		close(p.finished)
-		if discarded {
-			w.stale = true // another preparation may have been asked for meanwhile
-			w.hurry()
-		}
+		w.update(func(state *membership.State) {
+			if lost := context.Cause(w.session.ctx); lost != nil && !state.Ended() {
+				w.loseAllLocked(lost) // or the state would begin the preparation again
+			}
+			delete(w.preparing, partition)
+			close(p.finished)
+			w.act(state.PreparationEnded(partition))
+		})
 	})
-}
-
-// queueReady is called with mu held.
-func (w *Worker) queueReady(partition int, p *preparation) {
-	w.readies = append(w.readies, strconv.Itoa(partition), strconv.FormatUint(p.token, 10))
-	w.hurry()
-}
-
-// endPreparation ends the preparation of a partition that the worker now owns, if there is one.
-// wait returns when the handler is done with it. It is called with mu held.
-func (w *Worker) endPreparation(partition int) (wait func()) {
-	p := w.preparing[partition]
-	if p == nil {
-		return func() {}
-	}
-	p.end(ErrAssigned)
-	return func() { <-p.finished }
-}
-
-// reportReady tells the cluster which preparations are complete. A failure only delays a hand-over
-// until the next assignment is read or the warm-up times out, so it must not stop the worker.
-func (w *Worker) reportReady() {
-	w.mu.Lock()
-	readies := w.readies
-	w.readies = nil
-	w.mu.Unlock()
-	w.sendPairs(w.session.ctx, w.pool.client.repeated(), w.words("POOL.READY"), readies)
-}
-
-// sendPairs sends a command with pairs of arguments, in as many parts as the limit requires. It
-// stops at the first error.
-func (w *Worker) sendPairs(ctx context.Context, how patience, command, pairs []string) {
-	for part := range slices.Chunk(pairs, maxReturns) {
-		if _, err := w.pool.request(ctx, how, slices.Concat(command, part)); err != nil {
-			return
-		}
-	}
 }

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/coordd/coordd/client/internal/lifecycle"
-	"github.com/coordd/coordd/ring"
-	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // stuckTimeout is how long work may outlast its membership before the worker ends with ErrStuck.
@@ -24,6 +21,12 @@ func (w *Worker) run() {
 	stop := make(chan struct{})
 	watchers.Go(func() { w.logSlowCalls(stop) })
 	watchers.Go(w.watchRouter)
+	if w.config.Healthy != nil {
+		watchers.Go(w.checkHealth)
+	}
+	if f, is := w.handler.(*funcHandler); is {
+		watchers.Go(func() { w.countFailing(f.health) })
+	}
 	w.err = w.serveMemberships()
 	w.end(w.err)
 	close(stop)
@@ -42,7 +45,7 @@ func (w *Worker) watchRouter() {
 	if _, changed := errors.AsType[*PoolChangedError](err); changed {
 		w.end(err)
 	} else if !errors.Is(err, ErrClosed) {
-		w.log.Error("the worker's router has ended; hand-overs may take a session TTL", "error", err)
+		w.log.Error("the worker's router has ended; refusals may name former owners", "error", err)
 	}
 }
 
@@ -134,206 +137,19 @@ func (w *Worker) begins(giveUp context.CancelCauseFunc) bool {
 	return w.parting == partingNot
 }
 
+// loseAll ends the work of a membership. It may be called again.
 func (w *Worker) loseAll(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.loseAllLocked(cause)
+}
+
+func (w *Worker) loseAllLocked(cause error) {
 	for _, h := range w.held {
-		w.lose(h, cause)
+		h.end(cause) // first, so that this is the cause that the work sees
 	}
 	for _, p := range w.preparing {
 		p.end(cause)
 	}
-}
-
-// serve keeps what the worker serves equal to what the cluster says, until the membership ends, and tells why it did.
-func (w *Worker) serve() error {
-	reporting, stopReporting := context.WithCancel(w.session.ctx)
-	defer stopReporting()
-	report := w.words("POOL.REPORT")
-	w.serving.Go(func() { w.reportLoads(reporting, report) })
-	w.serving.Go(func() { w.reportStart(reporting) })
-	attempt := 0
-	for {
-		err := w.settle()
-		switch {
-		case w.ctx.Err() != nil:
-			return context.Cause(w.ctx)
-		case w.session.err() != nil:
-			return w.session.err()
-		case hasCode(err, "NOSESSION"):
-			return w.session.lostByAnswer(err)
-		case hasCode(err, "NOWORKER"):
-			return w.membershipEnded(err)
-		case hasCode(err, "NOPOOL"):
-			return &PoolChangedError{Pool: w.pool.name, Incarnation: w.router.Incarnation()}
-		case errors.Is(err, ErrLeft):
-			return err
-		case err != nil:
-			w.log.waiting(slog.LevelError, "a request of the worker failed; retrying", "error", err)
-			attempt++
-			_ = pause(w.session.ctx, attempt) // the loop sees why
-			continue
-		}
-		attempt = 0
-		w.await()
-	}
-}
-
-// await waits until there may be something to do. What the cluster says is asked for now and then even if nothing was heard.
-func (w *Worker) await() {
-	select {
-	case <-w.wake:
-	case <-time.After(w.session.TTL()):
-		w.mu.Lock()
-		w.stale = true
-		w.mu.Unlock()
-	case <-w.session.ctx.Done():
-	case <-w.ctx.Done():
-	}
-}
-
-// settle does what there is to do: hand over what has stopped, end if that is wanted, and see what the cluster says.
-func (w *Worker) settle() error {
-	if err := w.acknowledge(); err != nil {
-		return err
-	}
-	if err := w.depart(); err != nil {
-		return err
-	}
-	w.reportReady()
-	w.mu.Lock()
-	stale := w.stale
-	w.stale = false
-	w.mu.Unlock()
-	if !stale {
-		return nil
-	}
-	answer, err := w.pool.askHarmlessIfLate(w.session.ctx, w.words("POOL.ASSIGNMENT")...)
-	if err == nil {
-		err = w.obey(answer)
-	}
-	if err != nil {
-		w.mu.Lock()
-		w.stale = true
-		w.mu.Unlock()
-	}
-	return err
-}
-
-// words begin a command of the worker's membership.
-func (w *Worker) words(command string) []string {
-	return []string{command, w.pool.name, w.config.ID, "SESSION", w.session.id, w.session.secret}
-}
-
-const maxReturns = 2 * 2048 // words of one acknowledgement; the cluster takes 4096 pairs
-
-// acknowledge hands partitions over on which all work has stopped. Twice has the effect of once.
-func (w *Worker) acknowledge() error {
-	for {
-		w.mu.Lock()
-		returns := w.returns[:min(len(w.returns), maxReturns)]
-		w.mu.Unlock()
-		if len(returns) == 0 {
-			return nil
-		}
-		words := append(w.words("POOL.ACK"), returns...)
-		if _, err := w.pool.askHarmlessIfLate(w.session.ctx, words...); err != nil {
-			return err
-		}
-		w.mu.Lock()
-		w.returns = w.returns[len(returns):]
-		w.mu.Unlock()
-	}
-}
-
-// depart ends the membership if that is wanted.
-func (w *Worker) depart() error {
-	w.mu.Lock()
-	how, keep := w.parting, w.keep
-	held := len(w.held)
-	if how == partingAway {
-		for _, h := range w.held {
-			w.revoke(h)
-		}
-	}
-	w.mu.Unlock()
-	switch {
-	case how == partingLeave && !w.leaving:
-		if err := w.sendLeave(); err != nil {
-			return err
-		}
-		w.leaving = true
-		w.mu.Lock()
-		w.stale = true
-		w.mu.Unlock()
-	case how == partingAway && held == 0:
-		if err := w.sendLeave("RESTART", milliseconds(keep)); err != nil {
-			return err
-		}
-		return ErrLeft
-	}
-	return nil
-}
-
-// sendLeave sends POOL.LEAVE. If an attempt whose reply was lost has ended the membership, the next
-// one finds no worker, which must not be taken for an eviction.
-func (w *Worker) sendLeave(options ...string) error {
-	_, err := w.pool.askHarmlessIfLate(w.session.ctx, append(w.words("POOL.LEAVE"), options...)...)
-	w.mayBeGone = w.mayBeGone || err != nil && !Definite(err)
-	return err
-}
-
-// obey makes the worker serve what an assignment says.
-func (w *Worker) obey(answer wire.Value) error {
-	f := wire.FieldsOf(answer)
-	pairs := f.List("owned")
-	owned := make(map[int]uint64, len(pairs)/2)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f.Text("epoch") != w.epoch || f.Count("partitions") != w.partitions ||
-		w.partitions > ring.MaxPartitions {
-		return fmt.Errorf("pool %q: the assignment is of membership %s with %d partitions; "+
-			"this is %s with %d",
-			w.pool.name, f.Text("epoch"), f.Number("partitions"), w.epoch, w.partitions)
-	}
-	for at := 0; at+1 < len(pairs); at += 2 {
-		partition, _ := pairs[at].Int()
-		token, _ := pairs[at+1].Int()
-		if partition < 0 || partition >= int64(w.partitions) || token <= 0 {
-			return fmt.Errorf("pool %q: an assignment of partition %d of %d with token %d makes no sense", w.pool.name, partition, w.partitions, token)
-		}
-		owned[int(partition)] = uint64(token)
-	}
-	for partition, h := range w.held {
-		if token := owned[partition]; token != h.token {
-			w.lose(h, &LostError{Session: w.session.id, Name: w.pool.name + "/" + strconv.Itoa(partition), Token: h.token, Reason: LossReassigned})
-		}
-	}
-	for partition, token := range owned {
-		if w.held[partition] == nil && token > w.released[partition] && w.parting != partingAway {
-			w.assign(partition, token)
-		}
-	}
-	for _, told := range f.List("draining") {
-		if partition, _ := told.Int(); w.held[int(partition)] != nil {
-			w.revoke(w.held[int(partition)])
-		}
-	}
-	w.setReportInterval(f.Duration("report_ms"))
-	return w.obeyPreparations(f.List("preparing"))
-}
-
-// membershipEnded tells why the session is no worker any more.
-func (w *Worker) membershipEnded(err error) error {
-	if w.leaving || w.mayBeGone {
-		return ErrLeft
-	}
-	displaced := &DisplacedError{Pool: w.pool.name, Worker: w.config.ID, cause: err}
-	info, unknown := w.pool.Info(w.session.ctx)
-	for _, other := range info.Workers {
-		if unknown == nil && other.ID == w.config.ID && other.Session != w.session.id {
-			displaced.By = other.Session
-		}
-	}
-	return displaced
+	w.act(w.state.End())
 }

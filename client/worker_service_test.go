@@ -56,6 +56,15 @@ func TestRunHandsOverAfterWorkReturns(t *testing.T) {
 	})
 }
 
+func checkWorker(health *client.WorkerHealth) error {
+	for _, failure := range health.Failing() {
+		if failure.Count >= 3 || errors.Is(failure.Err, client.ErrReturnedEarly) {
+			return failure.Err
+		}
+	}
+	return nil
+}
+
 func TestOutageFailsHealthCheckAndEndsNoWorker(t *testing.T) {
 	t.Parallel()
 	inPool(t, func(t *testing.T, _ *served, pool func() *client.Pool) {

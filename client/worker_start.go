@@ -6,29 +6,12 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/coordd/coordd/transport/resp/wire"
+	"github.com/coordd/coordd/client/internal/membership"
 )
 
-// scheduleStart reads from the reply to POOL.JOIN when the worker may report its start. The delay
-// keeps partitions away from a process that exits soon after it has joined.
-func (w *Worker) scheduleStart(ctx context.Context, membership wire.Value) {
-	w.startAt = time.Time{}
-	if _, expected := membership.Lookup("start_ms"); !expected {
-		return
-	}
-	delay := wire.FieldsOf(membership).Duration("start_ms")
-	w.startAt = time.Now().Add(delay)
-	if delay == 0 && w.config.Started == nil {
-		// Without a debounce, the rebalance has begun when Join returns.
-		_ = w.sendStarted(ctx) // reportStart retries
-	}
-}
-
-// reportStart tells the cluster that the worker has started, unless ctx ends first.
-func (w *Worker) reportStart(ctx context.Context) {
-	if w.startAt.IsZero() {
-		return
-	}
+// awaitStart allows the start when the program is ready and the cluster's delay has passed, unless
+// ctx ends first. The delay keeps partitions away from a process that exits soon after its join.
+func (w *Worker) awaitStart(ctx context.Context) {
 	for started := w.config.Started; started != nil; {
 		select {
 		case <-started:
@@ -39,24 +22,16 @@ func (w *Worker) reportStart(ctx context.Context) {
 			return
 		}
 	}
-	if delay := time.Until(w.startAt); delay > 0 && wait(ctx, delay) != nil {
-		return
-	}
-	for attempt := 1; ; attempt++ {
-		err := w.sendStarted(ctx)
-		if err == nil || hasCode(err, "NOWORKER") || pause(ctx, attempt) != nil {
-			return
-		}
-		w.log.waiting(slog.LevelError, "cannot report the worker's start; retrying", "error", err)
+	if delay := time.Until(w.startAt); delay <= 0 || wait(ctx, delay) == nil {
+		w.update((*membership.State).AllowStart)
 	}
 }
 
-func (w *Worker) sendStarted(ctx context.Context) error {
-	_, err := w.pool.ask(ctx, append(w.words("POOL.JOIN"), "STARTED")...)
-	if err == nil {
-		w.started, w.startAt = true, time.Time{}
-	}
-	return err
+// hasStarted reports whether a worker that joins again may skip the start.
+func (w *Worker) hasStarted() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.state != nil && w.state.Started() && w.unhealthy == nil
 }
 
 // workerStartTimeout is how long after Join a call of Do may wait for a partition's first owner.
@@ -93,19 +68,20 @@ func (w *Worker) enterWhenAssigned(ctx context.Context, partition int) (*heldPar
 // pending reports whether this worker may be about to serve a partition. The channel is closed when
 // the next call of OnAssigned has returned.
 func (w *Worker) pending(partition int) (prepared <-chan struct{}, pending bool) {
-	owner := w.router.At(partition).Owner.ID
+	route := w.router.At(partition)
+	owner := route.Owner.ID
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.prepared == nil {
 		w.prepared = make(chan struct{})
 	}
-	if w.parting != partingNot || w.session.err() != nil {
+	if w.parting != partingNot || w.session.err() != nil || route.Parked {
 		return w.prepared, false
 	}
 	if h := w.held[partition]; h != nil {
-		return w.prepared, h.phase == phasePreparing && !h.revoked
+		return w.prepared, h.phase == phasePreparing && h.staying.Err() == nil
 	}
-	return w.prepared, w.released[partition] == 0 && (owner == "" || owner == w.config.ID)
+	return w.prepared, !w.state.HasStopped(partition) && (owner == "" || owner == w.config.ID)
 }
 
 // signalPrepared wakes the calls that wait in enterWhenAssigned. It is called with mu held.

@@ -53,6 +53,7 @@ func TestDoAfterJoinWaitsForFirstOwner(t *testing.T) {
 					time.AfterFunc(time.Second, func() {
 						assigned.Store(tc.owner == "a")
 						cluster.pushTable(tableMap("7-0", 4, 5, 6, true, nil, 3, tc.owner, 20, 1))
+						cluster.pushSync()
 					})
 				}
 				ctx := t.Context()

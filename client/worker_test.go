@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,8 +87,19 @@ func fakePool(cluster *fakeCluster, assigned func() []byte) {
 	cluster.answer("POOL.JOIN", func([]string) []byte {
 		return appendPairs("name", "orders", "incarnation", "7-0", "partitions", int64(4), "version", int64(5), "epoch", "9-0")
 	})
-	cluster.answer("POOL.ACK", func([]string) []byte { return appendPairs("released", int64(1), "version", int64(6)) })
-	cluster.answer("POOL.ASSIGNMENT", func([]string) []byte { return assigned() })
+	cluster.answer("POOL.SYNC", func([]string) []byte { return assigned() })
+}
+
+// pushSync tells every connection that the assignment of worker "a" has changed.
+func (f *fakeCluster) pushSync() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for one := range f.open {
+		_ = one.output.Push(func(to []byte) []byte {
+			to = wire.AppendBulk(wire.AppendPushHeader(to, wire.RESP3, 3), "sync")
+			return wire.AppendBulk(wire.AppendBulk(to, "orders"), "a")
+		})
+	}
 }
 
 func joinFake(t *testing.T, c *Client, handler PoolHandler) *Worker {
@@ -148,10 +160,9 @@ func TestWhatWasHandedOverStaysSo(t *testing.T) {
 			defer mu.Unlock()
 			return now
 		})
-		cut := 0
+		var releases atomic.Int32
 		cluster.script(func(_ string, words []string) fate {
-			if words[0] == "POOL.ACK" && cut < 3 {
-				cut++
+			if hasOption(words, "RELEASED") && releases.Add(1) <= 3 {
 				return cutAfter
 			}
 			return answered
@@ -164,13 +175,13 @@ func TestWhatWasHandedOverStaysSo(t *testing.T) {
 		if told.read() != "+0/11 +2/13 -2/13" {
 			t.Errorf("told: %s", told.read())
 		}
-		if acknowledged := cluster.commands("POOL.ACK"); acknowledged != 4 {
-			t.Errorf("it was acknowledged %d times, the answers of 3 were lost", acknowledged)
+		if releases := releases.Load(); releases < 4 {
+			t.Errorf("it was released %d times, and 3 replies were lost", releases)
 		}
 		mu.Lock()
 		now = assignment(7, []any{0, 11, 2, 20})
 		mu.Unlock()
-		cluster.pushTable(tableMap("7-0", 4, 5, 7, true, nil, 2, "a", 20, 1))
+		cluster.pushSync()
 		synctest.Wait()
 		if told.read() != "+0/11 +2/13 +2/20 -2/13" || worker.Owned()[2] != 20 {
 			t.Errorf("told: %s", told.read())
@@ -193,36 +204,8 @@ func TestRowsOfTheTableAreNoGrants(t *testing.T) {
 		if told.read() != "+0/11" || len(worker.Owned()) != 1 {
 			t.Errorf("told %s, serves %v", told.read(), worker.Owned())
 		}
-		if cluster.commands("POOL.ASSIGNMENT") != 2 {
-			t.Errorf("it asked %d times", cluster.commands("POOL.ASSIGNMENT"))
-		}
-		// What does not concern it makes it ask nothing.
-		cluster.pushTable(tableMap("7-0", 4, 6, 8, true, nil, 1, "c", 100, 1))
-		synctest.Wait()
-		if cluster.commands("POOL.ASSIGNMENT") != 2 {
-			t.Errorf("it asked %d times", cluster.commands("POOL.ASSIGNMENT"))
-		}
-	})
-}
-
-// Join continues as soon as the first table is stored. A notification of that table could follow
-// the worker's first request for its assignment, and would cause a second one.
-func TestRouterDoesNotNotifyOfFirstTable(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := newFakeCluster()
-		fakePool(cluster, nil)
-		c := dialFake(t, cluster, nil)
-		defer finish(t, cluster, c)
-		var versions []int64
-		record := func(update tableUpdate) { versions = append(versions, update.version) }
-		if _, err := c.Pool("orders").router(t.Context(), record); err != nil {
-			t.Fatal(err)
-		}
-		cluster.pushTable(tableMap("7-0", 4, 5, 6, true, nil, 3, "a", 99, 1))
-		synctest.Wait()
-		if !slices.Equal(versions, []int64{6}) {
-			t.Errorf("got notifications of the versions %v, want only 6", versions)
+		if reads := cluster.commands("POOL.SYNC"); reads != 1 {
+			t.Errorf("it read its assignment %d times", reads)
 		}
 	})
 }
@@ -280,7 +263,7 @@ func TestAPartitionIsTakenAway(t *testing.T) {
 			mu.Lock()
 			now = assignment(8, taken)
 			mu.Unlock()
-			cluster.pushTable(tableMap("7-0", 4, 5, 8, true, nil, partition, "a", 50, 1))
+			cluster.pushSync()
 			<-ctx.Done()
 			time.Sleep(time.Minute) // it takes its time
 			if worker.Owned()[partition] != 0 {

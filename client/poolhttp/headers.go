@@ -22,6 +22,10 @@ const (
 	HeaderToken       = "Coordd-Pool-Token"   // of the owner
 )
 
+// HeaderParked has the value "1" in a refusal if an operator has parked the key's partition. A
+// retry is useless until the partition is resumed.
+const HeaderParked = "Coordd-Pool-Parked"
+
 // HeaderOutcome has the value "unknown" in the 503 with which [Guard] answers a cancelled request.
 // The request may have run, so repeat it only if that is safe.
 const HeaderOutcome = "Coordd-Pool-Outcome"
@@ -58,6 +62,9 @@ func refuse(w http.ResponseWriter, refusal *client.NotOwnerError) {
 		set(HeaderVersion, strconv.FormatInt(refusal.Version, 10))
 		set(HeaderOwner, refusal.Owner)
 		set(HeaderAddress, refusal.Address)
+		if refusal.Parked {
+			set(HeaderParked, "1")
+		}
 		if refusal.Token != 0 {
 			set(HeaderToken, strconv.FormatUint(refusal.Token, 10))
 		}
@@ -79,5 +86,6 @@ func refusalOf(answer *http.Response, asked string) *client.NotOwnerError {
 	refusal.Partition, _ = strconv.Atoi(h.Get(HeaderPartition))
 	refusal.Version, _ = strconv.ParseInt(h.Get(HeaderVersion), 10, 64)
 	refusal.Token, _ = strconv.ParseUint(h.Get(HeaderToken), 10, 64)
+	refusal.Parked = h.Get(HeaderParked) == "1"
 	return refusal
 }

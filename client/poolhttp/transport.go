@@ -18,6 +18,8 @@ const DefaultMaxBody = 1 << 20
 // be dialled, or the key has no owner just now, it looks again, for as long as [client.Router.Do] does. A request that may have reached a worker's handler is never sent twice: what became of one whose worker died,
 // the caller must find out.
 //
+// A request for a parked partition fails at once with [client.ErrParked].
+//
 // A request that is still connecting when its partition moves goes to the new owner, provided that
 // Base supports net/http/httptrace, as an http.Transport does.
 type Transport struct {

@@ -79,6 +79,7 @@ var rooms = []room{
 	{"client/internal/conn", []string{"transport/resp/wire", "internal/dial", "internal/syncutil"},
 		only, "connections know no session, lock or pool"},
 	{"client/internal/lifecycle", nil, only, "it only decides; package client does the I/O"},
+	{"client/internal/membership", nil, only, "it only decides; package client does the I/O"},
 	{"client/guard", []string{"client", "transport/resp/wire", "internal/durable"}, only,
 		"a guard is linked into programs with drivers of their own, and brings none along"},
 	{"client/clienttest", []string{
