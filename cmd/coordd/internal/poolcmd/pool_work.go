@@ -30,6 +30,7 @@ replies on stdout. Its own output belongs on stderr. Each object has a "type":
   revoked   stop serving it, then reply "released" with the same partition and token
   prepare   warm up "partition" from "owner" at "address", then reply "ready" with the partition
   discard   drop what was prepared for "partition"
+  ping      reply "pong" with the number of messages "read" so far, and a reason if "unhealthy"
 The command may also send "load" with a "partition" and the "load" that it has just handled, and
 "lookup" with a "key", which is answered by "owner".
 
@@ -37,8 +38,9 @@ On SIGTERM or SIGINT, or when an operator drains it, the worker hands over its p
 stdin ends, and the command has the grace period to exit. A second signal is forwarded at once.
 
 If the pool membership cannot be renewed, the command and its descendants get SIGTERM and then
-SIGKILL, and have exited before another worker gets their partitions. coordd then exits with 70.
-Otherwise it exits with the command's exit code.`,
+SIGKILL, and have exited before another worker gets their partitions. The same happens if a command
+that answers "ping" gives a wrong number, or stops answering for the pool's drain time. coordd then
+exits with 70. Otherwise it exits with the command's exit code.`,
 	Examples: []options.Example{
 		{Line: "coordd pool work orders -- python3 worker.py", Says: "the host name is the worker's ID"},
 		{

@@ -100,12 +100,17 @@ func (m *Member) write(first joined, input pipeProbe) {
 	lines := json.NewEncoder(m.input)
 	// A command that has closed its input never releases a partition, like one that ignores it.
 	_ = lines.Encode(first)
-	m.awaitStart(input)
-	pass := func(message notice) {
+	m.pings.count(false)
+	pass := func(message any) {
 		// After a loss, the client may join again before the command is gone.
-		if m.session.Context().Err() == nil || message.Type != "assigned" {
+		if n, _ := message.(notice); m.session.Context().Err() == nil || n.Type != "assigned" {
+			m.pings.count(message == ping)
 			_ = lines.Encode(message)
 		}
+	}
+	if m.awaitReading(input) {
+		pass(ping) // before any partition, and so before most child processes
+		go m.monitor()
 	}
 	for {
 		select {
@@ -145,19 +150,27 @@ func (m *Member) handle(line []byte) error {
 		return fmt.Errorf("the pool has partitions 0 to %d", partitions-1)
 	}
 	switch r.Type {
+	case "pong":
+		return m.handlePong(r)
 	case "ready":
-		m.answer(awaited{partition: *r.Partition}) // it may have crossed "assigned" or "discard"
+		if m.answer(awaited{partition: *r.Partition}) { // it may have crossed "assigned" or "discard"
+			m.pings.progress()
+		}
 	case "released":
 		if r.token == 0 || !m.answer(awaited{*r.Partition, r.token}) {
 			return errors.New("the partition was not revoked with that token")
 		}
+		m.pings.progress()
 	case "load":
 		m.worker.AddLoad(*r.Partition, *r.Load)
 	case "lookup":
 		route := m.worker.Router().Lookup(*r.Key)
+		if route.Parked {
+			route.Owner = client.Member{} // it may still be draining
+		}
 		m.send(notice{
 			Type: "owner", Key: r.Key, Partition: route.Partition,
-			Owner: &route.Owner.ID, Address: &route.Owner.Address,
+			Owner: &route.Owner.ID, Address: &route.Owner.Address, Parked: route.Parked,
 		})
 	}
 	return nil

@@ -27,20 +27,25 @@ type Member struct {
 	session *client.Session // the first one; a Member does not outlive it
 	stderr  io.Writer
 	overdue overdueReporter
+	pings   pings
 	certain underlock.Deadline
 
 	input, output               *os.File // our ends of the command's streams
 	commandInput, commandOutput *os.File
-	outbox                      chan notice
+	outbox                      chan any
 
 	lost     context.Context
 	lose     context.CancelCauseFunc
-	started  chan struct{} // closed when the command has read its first message
+	reading  chan struct{} // closed when the command has read its first message
+	start    func()        // closes the worker's Started; it may be called again
 	gone     chan struct{} // closed when the command and its descendants have exited
 	owned    atomic.Int64  // partitions that were assigned and are not released
 	draining atomic.Bool
 	finished atomic.Bool
+	crashed  atomic.Bool
 	withheld sync.Map // the set of partitions that the command was not told about
+
+	wasUnhealthy bool // only read uses it
 
 	mu       sync.Mutex
 	awaiting map[awaited]chan struct{}
@@ -55,12 +60,14 @@ func Join(
 	stderr io.Writer,
 ) (_ *Member, err error) {
 	m := &Member{
-		cluster: cluster, stderr: stderr, outbox: make(chan notice, outboxSize),
+		cluster: cluster, stderr: stderr, outbox: make(chan any, outboxSize),
 		gone: make(chan struct{}), awaiting: map[awaited]chan struct{}{},
 		overdue: overdueReporter{timeout: pool.Settings.Drain, stderr: stderr},
-		started: make(chan struct{}),
+		pings:   pings{timeout: pool.Settings.Drain}, reading: make(chan struct{}),
 	}
-	config.Started = m.started
+	started := make(chan struct{})
+	m.start = sync.OnceFunc(func() { close(started) })
+	config.Started, config.Healthy = started, m.pings.healthy
 	// The client's warnings are about Go handlers; the command's are reported here.
 	config.Logger = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	m.lost, m.lose = context.WithCancelCause(context.Background())
@@ -127,7 +134,7 @@ func (m *Member) isReserved() bool {
 func (m *Member) remaining() time.Duration {
 	remaining := m.session.Remaining()
 	switch {
-	case m.lost.Err() != nil:
+	case m.lost.Err() != nil && !m.isUnresponsive(): // that one has time for its grace period
 		return 0
 	case remaining == 0 && m.owned.Load() == 0 &&
 		errors.Is(context.Cause(m.session.Context()), client.ErrClosed):
@@ -154,8 +161,15 @@ func (m *Member) Release(ctx context.Context) error {
 func (m *Member) beginClose() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = m.worker.Close(ended)
+	if m.crashed.Load() || m.isUnresponsive() {
+		_ = m.worker.Abort(ended)
+	} else {
+		_ = m.worker.Close(ended)
+	}
 }
+
+// Crashed implements underlock.Piped.
+func (m *Member) Crashed() { m.crashed.Store(true) }
 
 func (m *Member) closePipes() {
 	for _, end := range []*os.File{m.input, m.output, m.commandInput, m.commandOutput} {

@@ -19,6 +19,13 @@ type joined struct {
 	Partitions  int    `json:"partitions"`
 }
 
+// ping asks the command for the number of messages that it has read.
+var ping any = pingMessage{"ping"}
+
+type pingMessage struct {
+	Type string `json:"type"`
+}
+
 // notice is a message to the command about one partition.
 type notice struct {
 	Type      string `json:"type"`
@@ -28,6 +35,7 @@ type notice struct {
 	Key     *string `json:"key,omitempty"`
 	Owner   *string `json:"owner,omitempty"`
 	Address *string `json:"address,omitempty"`
+	Parked  bool    `json:"parked,omitempty"`
 }
 
 // request is a message from the command. Pointers tell a missing field from a zero.
@@ -37,6 +45,8 @@ type request struct {
 	Token     json.Number `json:"token"`
 	Load      *float64    `json:"load"`
 	Key       *string     `json:"key"`
+	Read      *int64      `json:"read"`
+	Unhealthy string      `json:"unhealthy"`
 
 	token uint64
 }
@@ -52,6 +62,11 @@ func parseRequest(line []byte) (r request, err error) {
 			return r, errors.New(`it has no "key"`)
 		}
 		return r, nil
+	case "pong":
+		if r.Read == nil {
+			return r, errors.New(`it needs the number of messages that were "read"`)
+		}
+		return r, nil
 	case "ready":
 	case "released":
 		if r.token, err = strconv.ParseUint(r.Token.String(), 10, 64); err != nil {
@@ -62,7 +77,7 @@ func parseRequest(line []byte) (r request, err error) {
 			return r, errors.New(`it needs a "load" of 0 or more`)
 		}
 	default:
-		return r, errors.New(`its "type" is not ready, released, load or lookup`)
+		return r, errors.New(`its "type" is not ready, released, load, lookup or pong`)
 	}
 	if r.Partition == nil {
 		return r, errors.New(`it has no "partition"`)

@@ -11,7 +11,7 @@ func TestUnansweredRevocationsAreReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stderr strings.Builder
 		m := &Member{
-			outbox: make(chan notice, 3), awaiting: map[awaited]chan struct{}{},
+			outbox: make(chan any, 3), awaiting: map[awaited]chan struct{}{},
 			overdue: overdueReporter{timeout: time.Minute, stderr: &stderr},
 		}
 		wantLinesAfter := func(wait time.Duration, want int) {

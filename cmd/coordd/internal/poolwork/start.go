@@ -10,9 +10,9 @@ const (
 	slowStart = 10 * time.Second // a longer start is reported
 )
 
-// awaitStart waits until the command has read its first message, and then lets the worker take
-// partitions. Every command must read, so this needs no reply that older programs do not send.
-func (m *Member) awaitStart(input pipeProbe) {
+// awaitReading waits until the command has read its first message, and returns false if the worker
+// ends first. Every command must read, so this needs no reply.
+func (m *Member) awaitReading(input pipeProbe) bool {
 	defer input.close()
 	slow := time.After(slowStart)
 	for input.hasUnread() {
@@ -21,12 +21,13 @@ func (m *Member) awaitStart(input pipeProbe) {
 		case <-slow:
 			fmt.Fprintln(m.stderr, "coordd: waiting for the command to read its standard input")
 		case <-m.gone:
-			return
+			return false
 		case <-m.worker.Done():
-			return
+			return false
 		}
 	}
-	close(m.started)
+	close(m.reading)
+	return true
 }
 
 // withhold delays the first message about a partition until the command has started. It returns
@@ -34,12 +35,12 @@ func (m *Member) awaitStart(input pipeProbe) {
 // partition can move without a reply.
 func (m *Member) withhold(partition int, takenBack <-chan struct{}) bool {
 	select {
-	case <-m.started:
+	case <-m.reading:
 	case <-takenBack:
 	case <-m.gone:
 	}
 	select {
-	case <-m.started: // this has priority, because "assigned" must follow a "prepare" that was sent
+	case <-m.reading: // this has priority, because "assigned" must follow a "prepare" that was sent
 		m.withheld.Delete(partition)
 		return false
 	default:

@@ -16,4 +16,7 @@ type Piped interface {
 	// Finished reports that the command has no more work. If it is still running after the grace
 	// period, it is stopped as after a loss, but its exit code is kept.
 	Finished() bool
+
+	// Crashed is called before Release if the command has failed without being asked to end.
+	Crashed()
 }

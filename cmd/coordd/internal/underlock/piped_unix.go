@@ -4,6 +4,7 @@ package underlock
 
 import (
 	"errors"
+	"syscall"
 	"time"
 )
 
@@ -25,6 +26,16 @@ func streamsOf(lock Lock) (descriptors []uintptr, started func()) {
 func drains(lock Lock) bool {
 	piped, is := lock.(Piped)
 	return is && piped.Drain()
+}
+
+// reportCrash is called when the command has exited. A service manager may send SIGTERM to all
+// processes at once, so that signal is no crash even if the keeper has not seen it yet.
+func (w *watch) reportCrash() {
+	piped, is := w.lock.(Piped)
+	code := exitStatus(w.status)
+	if is && code != 0 && !endsWaiting(syscall.Signal(code-128)) && !w.interrupted && w.ending == nil {
+		piped.Crashed()
+	}
 }
 
 var errLingers = errors.New("the command has no more work and has not exited")
