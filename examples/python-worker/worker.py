@@ -16,11 +16,14 @@ it 60 seconds: terminationGracePeriodSeconds in Kubernetes, or TimeoutStopSec in
 from __future__ import annotations
 
 import json
+import os
 import queue
 import sqlite3
 import sys
 import threading
+import time
 import urllib.request
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -67,6 +70,9 @@ class Database:
                 cache.counts[page] = count
                 cache.version = max(cache.version, version)
 
+    def check(self) -> None:
+        self.db.execute("SELECT 1 FROM parts LIMIT 1").fetchall()
+
     def write(self, partition: int, token: int, page: str, count: int, version: int) -> None:
         with self.db:
             fenced = self.db.execute(
@@ -89,16 +95,36 @@ class Worker:
         self.output = threading.Lock()  # guards stdout
         self.lookups: queue.SimpleQueue[queue.SimpleQueue[Message]] = queue.SimpleQueue()
         self.copiers = ThreadPoolExecutor(4)
+        self.checked = (time.monotonic(), "")  # when the last health check ended, and its error
 
     def send(self, **message: Any) -> None:
         with self.output:
             print(json.dumps(message), flush=True)
 
-    def run(self) -> None:
+    def check_health(self) -> None:
+        """Runs in its own thread, because a slow database must not delay the answer to "ping"."""
+        while True:
+            try:
+                with self.lock:
+                    self.database.check()
+                self.checked = (time.monotonic(), "")
+            except sqlite3.Error as error:
+                self.checked = (time.monotonic(), f"database: {error}")
+            time.sleep(2)
+
+    def unhealthy(self) -> str:
+        """Returns why this worker cannot serve, or an empty string."""
+        ended, error = self.checked
+        return "the database does not answer" if time.monotonic() - ended > 7 else error
+
+    def run(self, messages: Iterable[str]) -> None:
         """Handles messages until coordd closes stdin."""
-        for line in sys.stdin:
+        threading.Thread(target=self.check_health, daemon=True).start()
+        for read, line in enumerate(messages, 1):
             message = json.loads(line)
-            if message["type"] == "owner":
+            if message["type"] == "ping":
+                self.send(type="pong", read=read, unhealthy=self.unhealthy())
+            elif message["type"] == "owner":
                 self.lookups.get().put(message)
             elif "partition" in message:
                 with self.lock:
@@ -167,6 +193,8 @@ def serve(worker: Worker, port: int) -> None:
             count = worker.count(route["partition"], page)
             if count is not None:
                 self.reply(200, json.dumps({"page": page, "views": count}))
+            elif route.get("parked"):
+                self.reply(503, f"an operator has parked partition {route['partition']}")
             elif route["address"] not in ("", f"127.0.0.1:{port}"):
                 self.reply(307, "", Location=f"http://{route['address']}/views/{page}")
             else:
@@ -196,9 +224,12 @@ def serve(worker: Worker, port: int) -> None:
 def main() -> None:
     if len(sys.argv) != 3:
         sys.exit("usage: worker.py PORT DATABASE")
+    # A child process that inherits stdin, such as ssh, would consume messages.
+    messages = os.fdopen(os.dup(0))
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     worker = Worker(Database(sys.argv[2]))
     serve(worker, int(sys.argv[1]))
-    worker.run()
+    worker.run(messages)
 
 
 if __name__ == "__main__":

@@ -26,6 +26,9 @@ func newStore() *store { return &store{marks: map[int]uint64{}, counters: map[in
 
 // ServeHTTP implements http.Handler.
 func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodHead { // a worker's health check
+		return
+	}
 	var request saved
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<16)).Decode(&request); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)

@@ -53,6 +53,7 @@ func serveWorker(ctx context.Context, id, store, endpoints string) error {
 	member, err := locker.Client().Pool(poolName).Join(ctx, client.WorkerConfig{
 		ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL},
 		CancelAfter: 5 * time.Second, // a long call must not block a hand-over
+		Healthy:     w.checkStore,
 	}, w)
 	if err != nil {
 		return err
@@ -109,6 +110,19 @@ func (w *worker) increment(out http.ResponseWriter, r *http.Request) {
 	answer := strconv.Itoa(next)
 	out.Header().Set("Content-Length", strconv.Itoa(len(answer)))
 	fmt.Fprint(out, answer)
+}
+
+// checkStore is the health check. A worker that cannot reach the store hands its partitions over.
+func (w *worker) checkStore(ctx context.Context) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, "http://"+w.store+"/", nil)
+	if err != nil {
+		return err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
 }
 
 func (w *worker) ask(ctx context.Context, what saved, answer any) error {

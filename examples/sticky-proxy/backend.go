@@ -49,6 +49,7 @@ func serveBackend(ctx context.Context, id, endpoints string) error {
 	worker, err := locker.Client().Pool(poolName).Join(ctx, client.WorkerConfig{
 		ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL},
 		CancelAfter: 5 * time.Second, // a long call must not block a hand-over
+		Healthy:     b.check,
 	}, nil)
 	if err != nil {
 		return err
@@ -65,6 +66,14 @@ func serveBackend(ctx context.Context, id, endpoints string) error {
 		return nil
 	}
 	return worker.Err()
+}
+
+// check is the health check. It hangs, and so fails, if a request never releases the mutex. A real
+// backend would also ask the services that it depends on.
+func (b *backend) check(ctx context.Context) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return ctx.Err()
 }
 
 // ServeHTTP implements http.Handler. Guard lets only users come that belong here.

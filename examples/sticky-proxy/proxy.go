@@ -28,7 +28,7 @@ func startProxy(router *client.Router) (address string, stop func(), err error) 
 		ErrorLog:  log.New(io.Discard, "", 0),
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			status := http.StatusBadGateway
-			if errors.Is(err, client.ErrNoOwner) {
+			if errors.Is(err, client.ErrNoOwner) || errors.Is(err, client.ErrParked) {
 				status = http.StatusServiceUnavailable
 			}
 			http.Error(w, err.Error(), status)
