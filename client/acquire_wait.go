@@ -54,7 +54,7 @@ func (s *Session) sendWait(
 			e.words("WAIT")
 			e.number(max(1, time.Until(a.waitEnds).Milliseconds()))
 			e.words("ASYNC")
-			return call{request: e.request(), queues: true, slot: slot.take()}
+			return call{request: e.request(), queues: true, job: a.job, slot: slot.take()}
 		})
 		if !hasCode(err, "NOTHELD") {
 			s.settle(a, request, unsure, err)
@@ -68,7 +68,8 @@ func (s *Session) sendWait(
 
 // keepPlace waits for the outcome of a place in the queue. The place belongs to the session, so the
 // wait continues on the next connection. A node that takes the end of a connection for the death of
-// this process cancels the wait, which then queues again.
+// this process cancels the wait, which then queues again. A job also asks again for a grant that
+// the cluster has not checked.
 func (s *Session) keepPlace(
 	ctx context.Context, a *acquisition, taken *conn.Pending,
 ) (wire.Value, error) {
@@ -87,7 +88,8 @@ func (s *Session) keepPlace(
 		if !ended && how.ended(ctx) == nil && len(taken.Result) > 0 { // it came at the same moment
 			outcome, ended = <-taken.Result
 		}
-		if err := serverError(outcome); ended && !hasCode(err, "CANCELLED") {
+		if err := serverError(outcome); ended && !hasCode(err, "CANCELLED") &&
+			!a.job.isUnchecked(outcome) {
 			return outcome, err
 		}
 		resumed = resumed || how.ended(ctx) == nil

@@ -13,6 +13,7 @@ type call struct {
 	queues    bool             // the answer may be a place in a queue
 	fullGrant bool             // the answer must not be a short grant
 	arrived   func(wire.Value) // see [conn.Call.Arrived]
+	job       *job             // of an acquire; nil for a plain lock
 	slot      slot             // of an acquire; the first attempt takes it
 }
 
@@ -21,6 +22,17 @@ type call struct {
 type callAttempt struct {
 	conn.Call
 	slot slot
+
+	job     *job
+	ageless []byte // the request without the age of the job's call
+}
+
+// stamp brings the request up to date. It is called once a connection is ready, because the cluster
+// takes any delay after that for a later start of the job's call.
+func (a *callAttempt) stamp(clock leaseClock) {
+	if a.job.hasAge() {
+		a.Request = a.job.withAge(a.ageless, clock.now())
+	}
 }
 
 func (c *Client) newAttempt(how patience, of *call) *callAttempt {
@@ -29,7 +41,7 @@ func (c *Client) newAttempt(how patience, of *call) *callAttempt {
 		Repeatable: how.repeat, HarmlessLate: how.harmlessLate,
 		Timeout: cmp.Or(how.timeout, c.options.AttemptTimeout),
 	}}
-	attempt.Slot = &attempt.slot
+	attempt.Slot, attempt.job, attempt.ageless = &attempt.slot, of.job, of.request
 	if of.queues {
 		attempt.PushKey = waiterOf
 	}

@@ -46,7 +46,7 @@
 //   - [Locker.Mutex], [Locker.RWLock], [Locker.Semaphore] and [Locker.MultiLock] return handles.
 //     Locking one returns a [Held], which has the token and the context, and must be released.
 //   - A [LockOption] limits how long a lock is held, names its owner, or makes it reentrant.
-//   - [Locker.Once] runs a scheduled job once for each tick, across all instances.
+//   - [Locker.Once] and [Locker.OncePer] run a scheduled job in one of its instances.
 //   - [Election.Run] elects one leader among the copies of a service.
 //   - [Pool.Run] divides partitions among worker processes, and calls a function for each partition
 //     that this process owns. Workers that answer requests use [Pool.Join] and [Pool.Router].

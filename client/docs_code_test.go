@@ -62,13 +62,23 @@ func transferNested(ctx context.Context, locker *client.Locker, from, to string)
 	}, owner, client.Reentrant())
 }
 
-func reportOnce(ctx context.Context, locker *client.Locker, scheduled time.Time) error {
-	tick := strconv.FormatInt(scheduled.Unix(), 10)
-	outcome, err := locker.Once(ctx, "nightly-report", tick, writeReport, client.MaxHold(time.Hour))
-	if outcome == client.RunningElsewhere {
-		return errors.New("the report is running elsewhere, so try again later")
+func reportEachMinute(ctx context.Context, locker *client.Locker) {
+	now := time.Now()
+	ticker := time.NewTicker(now.Truncate(time.Minute).Add(time.Minute).Sub(now))
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			ticker.Reset(time.Minute)
+		}
+		outcome, err := locker.OncePer(ctx, "report", time.Minute, writeReport,
+			client.MaxHold(20*time.Second), client.MaxWait(35*time.Second))
+		if err != nil || outcome == client.RunningElsewhere {
+			log.Print("the report may be missing: ", outcome, err)
+		}
 	}
-	return err
 }
 
 func awaitCluster(ctx context.Context, locker *client.Locker) error {

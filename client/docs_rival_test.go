@@ -26,10 +26,6 @@ func TestDocsExamplesWaitForARival(t *testing.T) {
 		}
 		return held.Do(ctx, writeReport)
 	}}
-	examples["once"] = docsExample{reportLock, func(ctx context.Context, l *client.Locker) error {
-		time.Sleep(2 * time.Second) // it does not wait, and the rival releases after a second
-		return reportOnce(ctx, l, time.Now())
-	}}
 	for name, example := range examples {
 		testsize.Sample(t, name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/jobrun"
 )
 
 // operations are the subjects of TestEachStepFails. Each gives back what it knows that it holds.
@@ -71,6 +72,15 @@ var operations = map[string]func(*trial){
 			k.got(token)
 			return nil
 		}, client.MaxHold(time.Hour)))
+	},
+	"job": func(k *trial) {
+		k.block(time.Second)
+		run := jobrun.Run{Period: time.Hour}
+		held, mark, err := k.session.LockRun(k.ctx, k.name, run, true)
+		if err == nil {
+			k.outlasts(mark(k.ctx))
+		}
+		k.release(held, err)
 	},
 	"ReleaseLater": func(k *trial) {
 		if held, err := k.session.Lock(k.ctx, k.name); k.ok(err) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -43,4 +44,13 @@ func (e *encoder) request() []byte {
 	request := e.buffer[headerBytes-len(header):]
 	copy(request, header)
 	return request
+}
+
+// appendWords returns a copy of a complete request with further words.
+func appendWords(request []byte, words ...string) []byte {
+	header, body, _ := bytes.Cut(request, []byte("\r\n"))
+	count, _ := strconv.Atoi(string(header[1:])) // an encoder wrote it
+	e := encoder{buffer: append(make([]byte, headerBytes, requestBytes), body...), count: count}
+	e.words(words...)
+	return e.request()
 }

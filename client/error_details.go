@@ -14,6 +14,7 @@ type errorDetails struct {
 	Oldest                                string // of TOOOLD
 	Current                               string // of CONFLICT: the value of a pool's condition
 	Killed                                string // of NOSESSION: the operator's reason
+	Cancel                                bool   // of DONE: the request holds the lock all the same
 
 	Token       uint64 `json:",string"`
 	WaitsFor    string `json:"waits_for"`

@@ -114,8 +114,14 @@ func withFaults(t *testing.T, test func(t *testing.T, f *faultTest)) {
 // withFaultsFor gives the subject another user.
 func withFaultsFor(t *testing.T, user string, test func(t *testing.T, f *faultTest)) {
 	t.Helper()
+	withFaultsOn(t, func(t *testing.T) *served { return startServedFor(t, user) }, test)
+}
+
+// withFaultsOn lets the caller start the cluster.
+func withFaultsOn(t *testing.T, start func(*testing.T) *served, test func(*testing.T, *faultTest)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &faultTest{served: startServedFor(t, user), links: &faultyLinks{}}
+		f := &faultTest{served: start(t), links: &faultyLinks{}}
 		defer f.stop()
 		f.links.nodes.Store(f.served)
 		f.follower = strconv.Itoa((f.cluster.AwaitLeader(-1) + 1) % 3)

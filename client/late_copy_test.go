@@ -199,6 +199,12 @@ var harmlessWrites = map[string]func(*lateCopy){
 		_, _ = k.session.TryLock(k.cancelledAfter(2*time.Microsecond), "job", sameOwner...)
 		k.lock()
 	},
+	"mark of a job": func(k *lateCopy) {
+		locker := result(k.c.NewLocker(longSession))
+		k.freezeAt("JOB.DONE")
+		result(locker.Once(k.ctx, "job", "1", writeReport, client.Owner("me")))
+		result(locker.Mutex("job", client.Owner("me")).Lock(k.ctx))
+	},
 	"Describe": func(k *lateCopy) {
 		held := k.lock()
 		k.freezeAt("LOCK.META")

@@ -26,14 +26,18 @@ type onceTest struct {
 
 func withOnce(t *testing.T, test func(*onceTest)) {
 	t.Helper()
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaults(t, onceWith(test))
+}
+
+func onceWith(test func(*onceTest)) func(*testing.T, *faultTest) {
+	return func(t *testing.T, f *faultTest) {
 		o := &onceTest{faultTest: f}
 		o.first = result(f.subject.NewLocker(client.SessionOptions{TTL: onceTTL}))
 		o.second = result(f.other.NewLocker(client.SessionOptions{TTL: onceTTL}))
 		defer func() { _ = o.second.Close(t.Context()) }()
 		defer func() { _ = o.first.Close(t.Context()) }()
 		test(o)
-	})
+	}
 }
 
 func (o *onceTest) succeed(context.Context, uint64) error {
@@ -46,9 +50,10 @@ func (o *onceTest) want(
 	want client.Outcome, locker *client.Locker, tick string, options ...client.OnceOption,
 ) {
 	o.t.Helper()
-	before := o.runs.Load()
-	got, err := locker.Once(o.t.Context(), "job", tick, o.succeed, options...)
-	if ran := o.runs.Load() > before; got != want || err != nil || ran != (want == client.Ran) {
+	ran := false
+	got, err := locker.Once(o.t.Context(), "job", tick,
+		func(context.Context, uint64) error { ran = true; return nil }, options...)
+	if got != want || err != nil || ran != (want == client.Ran) {
 		o.t.Errorf("tick %s: got %q, %v, and the work ran: %v; want %q", tick, got, err, ran, want)
 	}
 }
@@ -80,7 +85,7 @@ func TestOnceSkipsALateCopyWhileTheMarkLasts(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		o.want(client.Ran, o.second, "2")
 		left := result(o.other.Info(o.t.Context(), "job#once:1")).ReservedFor
-		if left < 24*time.Hour-2*time.Minute || left > 24*time.Hour {
+		if left < 26*time.Hour-2*time.Minute || left > 26*time.Hour {
 			o.t.Errorf("the default mark lasts for %v more", left)
 		}
 	})
@@ -88,7 +93,7 @@ func TestOnceSkipsALateCopyWhileTheMarkLasts(t *testing.T) {
 
 func TestOnceRepeatsFailedWork(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		// The work's own HeldError must not be taken for that of the job's lock.
 		failure := &client.HeldError{Name: "another"}
 		got, err := o.during(func(context.Context) error { return failure })
@@ -106,7 +111,7 @@ func TestOnceRepeatsFailedWork(t *testing.T) {
 
 func TestOnceBesideARunner(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		o.want(client.Ran, o.second, "0")
 		var waiting sync.WaitGroup
 		defer waiting.Wait()
@@ -131,9 +136,9 @@ func TestOnceBesideARunner(t *testing.T) {
 }
 
 // The tick is done while this call waits, and the lock passes on to the runner of another tick.
-func TestOnceReadsTheMarkAgainAfterAFailedWait(t *testing.T) {
+func TestOnceSeesAMarkThatIsSetWhileItWaits(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		var calls sync.WaitGroup
 		defer calls.Wait()
 		o.wantRan(func(context.Context) {
@@ -152,7 +157,7 @@ func TestOnceReadsTheMarkAgainAfterAFailedWait(t *testing.T) {
 
 func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		got, err := o.during(func(ctx context.Context) error {
 			o.links.delay(func(string, []byte) time.Duration { return time.Minute })
 			o.want(client.RunningElsewhere, o.second, "1")
@@ -168,7 +173,7 @@ func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 
 func TestOnceDoesNotMarkWorkUnderALostLock(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		hangs := func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil }
 		got, err := o.first.Once(o.t.Context(), "job", "1", hangs, client.MaxHold(time.Second))
 		if got != "" || !errors.Is(err, client.ErrLost) {
@@ -180,7 +185,7 @@ func TestOnceDoesNotMarkWorkUnderALostLock(t *testing.T) {
 
 func TestOnceMarksFinishedWorkAtShutdown(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		ctx, cancel := context.WithCancel(o.t.Context())
 		result(o.first.Once(ctx, "job", "0", func(context.Context, uint64) error {
 			cancel()
@@ -203,7 +208,7 @@ func TestOnceRefusesBadArgumentsBeforeSending(t *testing.T) {
 	t.Parallel()
 	withOnce(t, func(o *onceTest) {
 		longest := strings.Repeat("t", 4096-len("job#once:"))
-		o.want(client.Ran, o.first, longest, client.KeepMark(24*time.Hour))
+		o.want(client.Ran, o.first, longest, client.KeepMark(400*24*time.Hour))
 		o.want(client.Ran, o.first, "1", client.KeepMark(500*time.Millisecond))
 		o.links.hang(o.follower)
 		defer o.links.delay(nil)
@@ -220,7 +225,7 @@ func TestOnceRefusesBadArgumentsBeforeSending(t *testing.T) {
 			refuses("job", tick)
 		}
 		for _, option := range []client.OnceOption{
-			client.KeepMark(499 * time.Millisecond), client.KeepMark(24*time.Hour + 1),
+			client.KeepMark(499 * time.Millisecond), client.KeepMark(400*24*time.Hour + 1),
 			client.MaxWait(-1), client.AtLeast(time.Second), client.Reentrant(),
 		} {
 			refuses("job", "2", option)
@@ -228,22 +233,74 @@ func TestOnceRefusesBadArgumentsBeforeSending(t *testing.T) {
 	})
 }
 
-func TestOnceNamesAMissingPermission(t *testing.T) {
+func TestOnceNeedsOnlyThePermissionsOfALock(t *testing.T) {
 	t.Parallel()
 	withOnce(t, func(o *onceTest) {
-		o.changeUser("least", &access.User{
-			Name: "least", Passwords: []string{testPassword},
+		locker := o.lockerAs(access.User{
 			Commands: []string{"@connection", "@session", "lock.acquire", "lock.release"},
 		})
-		c := o.clientWith(func(options *client.Options) { options.Username = "least" })
-		defer closeClient(o.t, c)
-		locker := result(c.NewLocker(client.SessionOptions{}))
-		defer func() { _ = locker.Close(o.t.Context()) }()
+		defer o.closeWithClient(locker)
+		o.want(client.Ran, locker, "1")
+		o.want(client.AlreadyDone, locker, "1")
+	})
+}
+
+// lockerAs returns a Locker with a client of its own, for a new user.
+func (o *onceTest) lockerAs(user access.User) *client.Locker {
+	user.Name, user.Passwords = "own", []string{testPassword}
+	o.changeUser(user.Name, &user)
+	c := o.clientWith(func(options *client.Options) { options.Username = user.Name })
+	return result(c.NewLocker(client.SessionOptions{TTL: onceTTL}))
+}
+
+func (o *onceTest) closeWithClient(locker *client.Locker) {
+	must(locker.Close(o.t.Context()))
+	closeClient(o.t, locker.Client())
+}
+
+func TestOnceMarksAtAFullQuota(t *testing.T) {
+	t.Parallel()
+	atBothVersions(t, func(o *onceTest) {
+		locker := o.lockerAs(access.User{Quota: access.Quota{Locks: 1}})
+		defer o.closeWithClient(locker)
+		began := time.Now()
+		o.want(client.Ran, locker, "1")
+		o.want(client.Ran, locker, "2")
+		o.want(client.AlreadyDone, o.second, "1")
+		if took := time.Since(began); took > time.Second {
+			o.t.Errorf("the calls took %v", took)
+		}
+	})
+}
+
+// The link fails during the work, so the session ends while the mark is being repeated.
+func TestOnceMarksAfterItsSessionHasEnded(t *testing.T) {
+	t.Parallel()
+	for outage, want := range map[time.Duration]client.Outcome{
+		onceTTL * 6 / 10: client.AlreadyDone, 2 * onceTTL: client.Ran,
+	} {
+		atBothVersions(t, func(o *onceTest) {
+			o.wantRan(func(context.Context) {
+				returns := time.Now().Add(onceTTL/2 + outage)
+				o.links.delay(func(string, []byte) time.Duration { return time.Until(returns) })
+				time.Sleep(onceTTL / 2)
+			})
+			o.want(want, o.second, "1")
+		})
+	}
+}
+
+func TestOnceNamesANodeThatIsTooOld(t *testing.T) {
+	t.Parallel()
+	withOnce(t, func(o *onceTest) {
+		old := fault{refusal: `ERR LOCK.ACQUIRE does not know "TICK" here; see HELP LOCK.ACQUIRE`}
+		faults := &stepFaults{plan: []injection{{step{"LOCK.ACQUIRE", 1}, old}}}
+		defer faults.relays.Wait()
+		locker := result(o.clientWith(faults.intercept).NewLocker(client.SessionOptions{}))
+		defer o.closeWithClient(locker)
 		_, err := locker.Once(o.t.Context(), "job", "1", o.succeed)
-		refused, _ := errors.AsType[*client.ServerError](err)
-		if refused == nil || refused.Code != "NOPERM" || o.runs.Load() != 0 ||
-			!strings.Contains(err.Error(), `"job#once:1" needs the permission lock.info`) {
-			o.t.Errorf("got %v after %d runs", err, o.runs.Load())
+		if err == nil || !strings.Contains(err.Error(), "upgrade the nodes first") {
+			o.t.Errorf("got %v", err)
 		}
 	})
 }
@@ -256,7 +313,7 @@ func TestOnceReturnsRanIfTheMarkIsRefused(t *testing.T) {
 	} {
 		withOnce(t, func(o *onceTest) {
 			var logged syncLog
-			faults := &stepFaults{plan: []injection{{step{"LOCK.ACQUIRE", 2}, refusal}}}
+			faults := &stepFaults{plan: []injection{{step{"JOB.DONE", 1}, refusal}}}
 			defer faults.relays.Wait()
 			c := o.clientWith(func(options *client.Options) {
 				faults.intercept(options)
@@ -267,7 +324,7 @@ func TestOnceReturnsRanIfTheMarkIsRefused(t *testing.T) {
 			o.want(client.Ran, locker, "1")
 			must(locker.Close(o.t.Context()))
 			o.want(want, o.second, "1")
-			if text := logged.text.String(); strings.Contains(text, "job#once:1") != (want == client.Ran) {
+			if text := logged.text.String(); strings.Contains(text, "NOPERM") != (want == client.Ran) {
 				o.t.Errorf("%s: the log is %q", refusal.name, text)
 			}
 		})
@@ -277,7 +334,7 @@ func TestOnceReturnsRanIfTheMarkIsRefused(t *testing.T) {
 // Three instances run each tick late and repeat failures, while leaders die, also during the work.
 func TestOnceSucceedsOncePerTickThroughFailovers(t *testing.T) {
 	t.Parallel()
-	withOnce(t, func(o *onceTest) {
+	atBothVersions(t, func(o *onceTest) {
 		const ticks, period = 12, 5 * time.Second
 		var attempts, successes [ticks]atomic.Int32
 		var instances sync.WaitGroup

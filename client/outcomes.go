@@ -28,6 +28,7 @@ var outcomes = map[string]outcome{
 	"WRONGTYPE":   {definite: true},
 	"LOCKED":      {definite: true},
 	"HELD":        {definite: true},
+	"DONE":        {definite: true},
 	"NOTHELD":     {definite: true},
 	"NOSESSION":   {definite: true},
 	"STALE":       {definite: true},

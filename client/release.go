@@ -79,6 +79,19 @@ func (r *release) start() {
 	}
 }
 
+// startAfterMark is start for a hold that the cluster has released with its job's mark.
+func (r *release) startAfterMark() {
+	one := r.held.hold
+	s := one.session
+	var action lifecycle.ReleaseAction
+	s.withState(func(state *sessionState) { action = state.Release(&one.state) })
+	if action == lifecycle.SendAcknowledgement {
+		r.inBackground(func() { s.sendAcknowledgements(); r.finish(true, nil) })
+		return
+	}
+	r.finish(true, nil)
+}
+
 // inBackground runs a function that finishes the release. If the client is closed, the session ends
 // by itself and nothing is left to do.
 func (r *release) inBackground(finish func()) {

@@ -42,7 +42,12 @@ func startServed(t *testing.T) *served {
 // startServedFor is startServed for clients that need more permissions than those of lockUser.
 func startServedFor(t *testing.T, user string) *served {
 	t.Helper()
-	s := &served{t: t, cluster: clustertest.Start(t, clustertest.Options{}), doors: map[string]*door{}}
+	return startServedWith(t, user, clustertest.Options{})
+}
+
+func startServedWith(t *testing.T, user string, options clustertest.Options) *served {
+	t.Helper()
+	s := &served{t: t, cluster: clustertest.Start(t, options), doors: map[string]*door{}}
 	s.user = user
 	for i := range s.cluster.Size() {
 		s.openDoor(i)

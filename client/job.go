@@ -1,0 +1,115 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/internal/jobrun"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// job is one call of a scheduled job. Its acquire and its mark name the same run.
+type job struct {
+	run   jobrun.Run
+	began time.Duration // on the client's clock
+}
+
+// jobAcquisition returns an acquire that the cluster refuses with DONE if the run has succeeded.
+func (c *Client) jobAcquisition(name string, run jobrun.Run, options lockOptions) acquisition {
+	a := exclusive(name, options)
+	a.job = &job{run: run, began: c.clock.now() - run.Age}
+	return a
+}
+
+// LockRun takes the lock of a job for the command coordd lock, and returns it with the function
+// that marks the run and releases the lock. Programs cannot call it; they use [Locker.Once].
+func (s *Session) LockRun(
+	ctx context.Context, name string, run jobrun.Run, waits bool, options ...LockOption,
+) (held *Held, mark func(context.Context) error, err error) {
+	a := s.client.jobAcquisition(name, run, optionsOf(options))
+	if held, err = checkedForJob(s.observed(ctx, &a, waits)); err != nil {
+		return nil, nil, err
+	}
+	return held, func(ctx context.Context) error { return a.job.mark(ctx, held) }, nil
+}
+
+// hasAge reports whether the acquire carries the age of its call. j may be nil.
+func (j *job) hasAge() bool { return j != nil && j.run.Period != 0 }
+
+// withAge adds the age of the call to an encoded acquire.
+func (j *job) withAge(request []byte, now time.Duration) []byte {
+	return appendWords(request, "AGE", strconv.FormatInt(max(0, now-j.began).Milliseconds(), 10))
+}
+
+// isUnchecked reports whether the outcome of a wait is a grant that the cluster made without
+// looking for the run's mark, as it does before its finalization. j may be nil.
+func (j *job) isUnchecked(outcome wire.Value) bool {
+	if j == nil || outcome.Type == wire.Error {
+		return false
+	}
+	_, checked := outcome.Lookup("began_ms")
+	return !checked
+}
+
+var errUnchecked = errors.New("the cluster granted the lock, but did not confirm that the run " +
+	"is still to be done; try again")
+
+// checkedForJob interprets the result of a job's acquire. It returns no lock for a run that may be
+// done.
+func checkedForJob(held *Held, err error) (*Held, error) {
+	refused, _ := errors.AsType[*ServerError](err)
+	switch {
+	case hasCode(err, "DONE"):
+		return nil, jobrun.ErrDone
+	case hasCode(err, "ERR") && lacksJobs(refused):
+		return nil, fmt.Errorf("%w (the node is older than this client; upgrade the nodes first)", err)
+	case err == nil && !held.hold.grant.checked:
+		held.ReleaseLater()
+		return nil, indefiniteError{fmt.Errorf("lock %q: %w", held.Name(), errUnchecked)}
+	}
+	return held, err
+}
+
+// lacksJobs reports whether a refusal is the one that release 0.14 gives to a job's acquire.
+func lacksJobs(refused *ServerError) bool {
+	return strings.Contains(refused.Text, `does not know "TICK"`) ||
+		strings.Contains(refused.Text, `does not know "PERIOD"`)
+}
+
+// mark records that the run has succeeded, which also releases its lock. It tries for one TTL or
+// until ctx ends, whatever becomes of the session. After an error, the caller must release the
+// lock.
+func (j *job) mark(ctx context.Context, held *Held) error {
+	s := held.Session()
+	words := slices.Concat(
+		[]string{"JOB.DONE", held.Name(), strconv.FormatUint(held.Token(), 10)}, j.run.Words())
+	if j.hasAge() {
+		words = append(words, "BEGAN", strconv.FormatInt(held.hold.grant.beganMs, 10))
+	}
+	words = append(words, "SESSION", s.id, s.secret, "OWNER", held.hold.owner)
+
+	ctx, cancel := context.WithTimeout(ctx, s.timing.TTL)
+	defer cancel()
+	how := singleAttempt.harmlessIfLate()
+	// A short TTL must leave time for other nodes.
+	how.timeout = min(s.client.options.AttemptTimeout, s.timing.TTL/3)
+	var failure error
+	for attempt := 1; ; attempt++ {
+		_, _, err := s.client.request(ctx, how, words...)
+		if err == nil {
+			held.releasing.Do(func() { held.beginRelease(false).startAfterMark() })
+			return nil
+		}
+		if failure == nil || ctx.Err() == nil { // the end of ctx would hide the cause
+			failure = err
+		}
+		if isAnswer(err) || s.client.ctx.Err() != nil || pause(ctx, attempt) != nil {
+			return failure
+		}
+	}
+}
