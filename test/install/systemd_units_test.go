@@ -122,7 +122,11 @@ func (m *machine) checkExampleUnits() {
 	m.run(`sed -i 's/03:00:00/*:*:*/' /etc/systemd/system/coordd-job.timer
 		systemctl daemon-reload; systemctl restart coordd-job.timer`)
 	stopsInOrder("coordd-job.timer coordd-job")
-	m.run("timeout 60 systemctl start coordd-job; [ ! -e app/job ]") // --at-least keeps the lock
+	// The stopped run is repeated, and the successful one is not.
+	m.run(`sed -i 's|/usr/local/bin/job|/bin/mkdir /srv/app/ran|' \
+			/etc/systemd/system/coordd-job.service
+		systemctl daemon-reload; timeout 60 systemctl start coordd-job; rmdir app/ran
+		timeout 60 systemctl start coordd-job; [ ! -e app/ran ]`)
 
 	m.run(`sed -i 's/pool work orders/elect leader/; s|bin/worker|bin/job|' \
 			/etc/systemd/system/coordd-worker.service

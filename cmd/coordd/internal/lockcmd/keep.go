@@ -64,6 +64,7 @@ func jobFailure(err error) error {
 		interrupted *underlock.InterruptedError
 		lost        *underlock.LostError
 		unstarted   *underlock.StartError
+		unmarked    *underlock.UnmarkedError
 		coded       *cli.Error
 	)
 	switch {
@@ -75,6 +76,10 @@ func jobFailure(err error) error {
 		return cli.Fail(128+int(interrupted.Signal), err)
 	case errors.As(err, &lost):
 		return cli.Fail(cli.ExitLost, err)
+	case errors.As(err, &unmarked) && unmarked.Loss != nil:
+		return cli.Fail(cli.ExitLost, err)
+	case unmarked != nil:
+		return cli.Fail(cli.ExitTemporary, err)
 	case errors.As(err, &unstarted):
 		return cli.Fail(cli.ExitCannotRun, err)
 	}

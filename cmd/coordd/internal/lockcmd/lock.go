@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/jobrun"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -38,6 +39,11 @@ another client can get the lock, even if coordd itself is killed. Processes that
 command are stopped before the lock is released; only a command that ends by itself may leave a
 daemon. A set-user-ID command such as sudo is refused: write sudo coordd lock instead.
 
+With --tick or --period, a scheduled job succeeds once among all machines and retries. Exit code 0
+marks the run as done, unless the lock was lost or the command was asked to end. The command must
+commit its work before it exits. A run that is done is skipped, with exit code 0. One that is
+running elsewhere gives 75, or with --wait is taken over if it fails there.
+
 If nodes accept connections but answer late, coordd keeps trying to connect for 30s. With both
 --skip-if-held and --at-least it does not, because a late start could repeat a job that another
 machine has finished. An explicit --wait replaces either limit.
@@ -47,16 +53,18 @@ standard streams directly. After SIGTERM, the lock stays held until all processe
 Those that outlive the command are killed after --stop-timeout; another signal ends that wait.
 
 The exit code is the command's, or 128 plus the signal that ended it. coordd's own codes come
-with a line on stderr: 75 the lock is held (0 with --skip-if-held); 69 the cluster is unreachable
-or has no leader; 70 the lock was lost; 64 the command line is wrong; 126 and 127 the command
-cannot be run or was not found.`,
+with a line on stderr: 75 the lock is held (0 with --skip-if-held), or a job was asked to end and
+exited with 0; 69 the cluster is unreachable or has no leader; 70 the lock was lost; 64 the command
+line is wrong; 126 and 127 the command cannot be run or was not found.`,
 	Examples: []options.Example{
 		{Line: "coordd lock nightly-report -- ./report.sh",
 			Says: "one at a time, in the order of arrival"},
 		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production",
 			Says: "give up after five minutes"},
-		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh",
-			Says: "run a cron job once a minute across machines whose clocks differ by less than 50 s"},
+		{Line: "coordd lock hourly-report --period 1h --wait 20m -- ./report.sh",
+			Says: "in the crontab of several machines: run on one of them each hour"},
+		{Line: "coordd lock invoices --tick 2027-01 --keep 40d -- ./invoices.sh",
+			Says: "succeed once for this month, however often it is started"},
 		{Line: "coordd lock disk-a disk-b -- ./copy.sh", Says: "both or none"},
 		{Line: "coordd lock index --shared -- ./read.sh",
 			Says: "share with other readers, and exclude writers"},
@@ -78,6 +86,7 @@ type lockRequest struct {
 	shared     bool
 	permits    permits
 	atLeast    options.Duration
+	job        jobFlags
 }
 
 // longestWait is the longest wait, and the longest floor, that the cluster accepts.
@@ -103,7 +112,7 @@ func RunLock(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	job := request.tenure.newJob(path, request.command)
 	err = RunUnderLock(env, LockCommand.Name, arguments, request.tenure.Restart, job, take)
-	if request.skipIfHeld && isBusy(err) {
+	if request.skipIfHeld && isBusy(err) || errors.Is(err, jobrun.ErrDone) {
 		if cli.IsTerminal(env.Stderr) { // cron would send a letter
 			fmt.Fprintf(env.Stderr, "coordd: skipped: %v\n", err)
 		}
@@ -127,7 +136,8 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	r.where.Declare(set)
 	r.tenure.declare(set)
 	set.Var(&r.wait, "wait",
-		"how long to wait for the lock; 0 tries once; without the flag there is no limit")
+		"how long to wait for the lock; 0 tries once; without the flag there is no limit, "+
+			"and a job with --tick or --period tries once")
 	set.BoolVar(&r.skipIfHeld, "skip-if-held", false,
 		"do nothing, with exit code 0, when the lock is taken; implies --wait 0 unless it is given")
 	set.BoolVar(&r.shared, "shared", false, "share the lock with other holders that use --shared")
@@ -136,6 +146,7 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	set.Var(&r.atLeast, "at-least", "keep the name reserved for this long after the grant, even if "+
 		"the command exits or is killed earlier")
 	set.WithoutVariables("wait", "skip-if-held", "shared", "permits", "at-least")
+	r.job.declare(set)
 	words, command, hasCommand := CutCommand(arguments)
 	names, done, err := env.Parse(set, words)
 	if mistake, ok := errors.AsType[*options.UsageError](err); ok && !hasCommand {
@@ -145,7 +156,7 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	if done || err != nil {
 		return nil, done, err
 	}
-	r.forever = !set.Given("wait") && !r.skipIfHeld
+	r.forever = !set.Given("wait") && !r.skipIfHeld && !r.job.given()
 	if set.Given("wait") {
 		r.tenure.outages.slowLimit = new(r.wait.Value)
 	} else if r.skipIfHeld && r.atLeast.Value > 0 {
@@ -173,7 +184,7 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 		return nil, false, options.Usagef("--shared and --permits cannot be used together")
 	}
 	r.names, r.command = names, command
-	return r, false, errors.Join(checkLockNames(names...), r.tenure.Check())
+	return r, false, errors.Join(checkLockNames(names...), r.tenure.Check(), r.checkJob())
 }
 
 // CutCommand splits the words at the first pair of dashes. No command begins with a dash: if one
@@ -206,12 +217,17 @@ func (r *lockRequest) take(ctx context.Context, env *cli.Env) (underlock.Lock, [
 	if err != nil {
 		return nil, nil, err
 	}
-	held, err := r.acquire(ctx, env, lock.session)
+	how, taken := r.how(lock.session), underlock.Lock(lock)
+	if r.job.given() {
+		run := &runLock{heldLock: lock}
+		how, taken = r.howForJob(run), run
+	}
+	held, err := r.acquire(ctx, env, how)
 	if err != nil {
 		return nil, nil, errors.Join(err, lock.abandon())
 	}
 	lock.hold(held)
-	return lock, lock.environment(os.Environ()), nil
+	return taken, lock.environment(os.Environ()), nil
 }
 
 // acquiring is a way to take a lock: at once or not at all, and with a wait.
@@ -219,9 +235,14 @@ type acquiring struct {
 	try, wait func(context.Context) (*client.Held, error)
 }
 
+// identity returns the options that tell others who holds the lock.
+func (r *lockRequest) identity() []client.LockOption {
+	return []client.LockOption{client.Owner(remote.Caller()), client.Metadata(r.about())}
+}
+
 // how says in which way the lock is taken.
 func (r *lockRequest) how(session *client.Session) acquiring {
-	more := []client.LockOption{client.Owner(remote.Caller()), client.Metadata(r.about())}
+	more := r.identity()
 	if r.atLeast.Value > 0 {
 		more = append(more, client.AtLeast(r.atLeast.Value))
 	}
@@ -249,9 +270,8 @@ func (r *lockRequest) how(session *client.Session) acquiring {
 
 // acquire takes the lock at once or waits for it.
 func (r *lockRequest) acquire(
-	ctx context.Context, env *cli.Env, session *client.Session,
+	ctx context.Context, env *cli.Env, lock acquiring,
 ) (*client.Held, error) {
-	lock := r.how(session)
 	held, err := lock.try(ctx)
 	var taken *client.HeldError
 	if err == nil || !errors.As(err, &taken) || !r.forever && r.wait.Value == 0 {

@@ -67,6 +67,21 @@ func (e *LostError) Error() string {
 // Unwrap gives the reason.
 func (e *LostError) Unwrap() error { return e.Reason }
 
+// UnmarkedError is a job's command that exited with 0, although its work may be incomplete. The
+// exit code must not report success, or a platform would not repeat the run.
+type UnmarkedError struct {
+	Loss error // why the lock was lost; nil if the command was asked to end
+}
+
+// Error implements error.
+func (e *UnmarkedError) Error() string {
+	const result = "so the run is not marked as done"
+	if e.Loss != nil {
+		return fmt.Sprintf("the command exited with 0 after its lock was lost (%v), %s", e.Loss, result)
+	}
+	return "the command exited with 0 after it was asked to end, " + result
+}
+
 // StartError is a command that could not be started.
 type StartError struct {
 	Path string

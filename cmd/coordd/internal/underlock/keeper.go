@@ -71,7 +71,8 @@ func release(lock Lock) error {
 }
 
 // Keep takes the lock, runs the command, sees to its end, and gives the lock back. It returns the command's exit code, as a shell would show it, unless
-// there is an error: what Take said, an *InterruptedError, a *LostError or the failure to start the command.
+// there is an error: what Take said, an *InterruptedError, a *LostError,
+// an *UnmarkedError or the failure to start the command.
 func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 	k.job = job
 	if err := checkStoppable(job, os.Geteuid()); err != nil {
@@ -87,6 +88,9 @@ func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 		k.board.write(never)
 	}
 	say(k.link, toldGone, 0)
+	if marking, is := lock.(Marking); is && err == nil && code == 0 {
+		err = watch.markSuccess(marking)
+	}
 	lost := lock.Lost().Err() != nil || lock.Left() <= 0
 	if failed := release(lock); failed != nil && !lost {
 		fmt.Fprintf(k.stderr,

@@ -39,6 +39,15 @@ func (d *Deadline) Left(remaining func() time.Duration, reserved func() bool) ti
 	return max(0, time.Duration(d.at.Load())-BootClock())
 }
 
+// Marking is the Lock of a scheduled job, whose success is recorded.
+type Marking interface {
+	Lock
+
+	// Mark is called before Release if the command has exited with 0 while the lock was held, and
+	// without a request to end.
+	Mark(ctx context.Context) error
+}
+
 // Outliving is a Lock that another process may go on with when this one is ended from outside.
 type Outliving interface {
 	Lock
