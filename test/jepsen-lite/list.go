@@ -47,7 +47,7 @@ func listCommand(_ context.Context, arguments []string) (check.Verdict, error) {
 	}
 	fmt.Println("\nnemeses (--nemesis, names with commas), with their rows in the fault matrix")
 	host := run.Host()
-	for _, one := range slices.Concat(nemesis.All(), nemesis.OfVoters()) {
+	for _, one := range slices.Concat(nemesis.All(), nemesis.OfVoters(), nemesis.OfJobs()) {
 		fmt.Printf("  %-20s %2d  %s\n", one.Name, one.Row, one.About)
 		if alias := one.Alias(); alias != "" {
 			fmt.Printf("  %-20s     also called %s\n", "", alias)
@@ -55,7 +55,7 @@ func listCommand(_ context.Context, arguments []string) (check.Verdict, error) {
 		if needs := one.Requirements(); len(needs) > 0 {
 			fmt.Printf("  %-20s     needs %s\n", "", strings.Join(needs, ", "))
 		}
-		if missing := one.Missing(host, 9, workload.Names()); missing != "" {
+		if missing := one.Missing(host, 9, append(workload.Names(), workload.Jobs)); missing != "" {
 			fmt.Printf("  %-20s     not here: %s\n", "", missing)
 		}
 	}

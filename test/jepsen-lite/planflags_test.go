@@ -80,7 +80,8 @@ func TestExpandAllSkipsUncheckableWorkloads(t *testing.T) {
 	external.Endpoints = []string{"127.0.0.1:7379"}
 	expandAll(&local)
 	expandAll(&external)
-	if len(local.Workloads) != len(workload.All) || !slices.Contains(local.Workloads, "exactly-once") {
+	if len(local.Workloads) != len(workload.Names()) ||
+		!slices.Contains(local.Workloads, "exactly-once") {
 		t.Errorf("all workloads = %v", local.Workloads)
 	}
 	if !slices.Contains(external.Workloads, "lock") ||

@@ -86,6 +86,11 @@ var checkers = []Checker{
 		About: "every forced release was requested, and every acknowledged one happened",
 	},
 	{
+		Name: "jobs", Check: scheduledJobs,
+		About: "no run of a job is repeated unless its runner died or lost its lock, and no call " +
+			"is skipped without a success",
+	},
+	{
 		Name: "fenced-register", Check: fenced,
 		About: "a register that checks tokens loses no update",
 	},

@@ -119,7 +119,11 @@ func (a Assignment) follow(lines io.Reader, clock *bent.Clock, writer *history.W
 }
 
 func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent.Clock) error {
-	cluster, err := a.dial(ctx, clock)
+	var hooks *client.Hooks
+	if slices.Contains(a.Workloads, workload.Jobs) {
+		hooks = workload.JobHooks(writer, a.Process)
+	}
+	cluster, err := a.dial(ctx, clock, hooks)
 	if cluster == nil {
 		return err
 	}
@@ -132,7 +136,7 @@ func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent
 	if a.Operator != "" && slices.Contains(a.Workloads, "admin") {
 		operator := a
 		operator.User, operator.Password = a.Operator, a.OperatorPassword
-		if around.Operator, err = operator.dial(ctx, clock); around.Operator == nil {
+		if around.Operator, err = operator.dial(ctx, clock, nil); around.Operator == nil {
 			return errors.Join(err, cluster.Close())
 		}
 		defer func() { _ = around.Operator.Close() }() // it holds nothing
@@ -180,14 +184,16 @@ func (a Assignment) overHTTP() (workload.HTTP, error) {
 }
 
 // dial goes on until a node answers; nil without an error when the process is told to stop before.
-func (a Assignment) dial(ctx context.Context, clock *bent.Clock) (*client.Client, error) {
+func (a Assignment) dial(
+	ctx context.Context, clock *bent.Clock, hooks *client.Hooks,
+) (*client.Client, error) {
 	config, err := a.TLS.Config()
 	if err != nil {
 		return nil, err
 	}
 	options := client.Options{
 		Endpoints: a.Endpoints, Name: a.Process, Username: a.User, Password: a.Password,
-		Clock: clock.Now, TLS: config,
+		Clock: clock.Now, TLS: config, Hooks: hooks,
 	}
 	if !a.Defaults {
 		options.DialTimeout, options.AttemptTimeout = dialTimeout, attemptTimeout

@@ -58,6 +58,14 @@ func withFleet(connections int, nemesis string) func(*run.Plan) {
 	}
 }
 
+// withJobs runs only scheduled jobs.
+func withJobs(nemeses ...string) func(*run.Plan) {
+	return func(plan *run.Plan) {
+		suite.WithJobs(plan)
+		plan.Nemeses, plan.Duration = nemeses, short
+	}
+}
+
 // endingEarly lets workers agree to an early end. In a large pool they outlast a fault.
 func endingEarly(nemesis string) func(*run.Plan) {
 	return func(plan *run.Plan) {
@@ -134,6 +142,11 @@ var hunts = map[string]struct {
 	"hand-over-to-unready":   {0, withFleet(300, "cpu-short")},
 	"stall-abandons-locks":   {0, withFleet(300, "disk-stuck-all")},
 	"early-end-on-suspicion": {0, endingEarly("workers-leader")},
+
+	// Those of scheduled jobs.
+	"job-waiter-not-checked":   {0, withJobs("none")},
+	"job-skips-a-whole-period": {0, withJobs("none")},
+	"job-ignores-outages":      {0, withJobs("isolate-all", "kill-all")},
 
 	// Those that refuse, delay or forget who waits.
 	"release-wakes-nobody":       {few, nil},

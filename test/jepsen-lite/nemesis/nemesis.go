@@ -129,7 +129,8 @@ func (n Nemesis) IsOutage() bool {
 		"kill-all", "pause-all", "move-all", "machine-suspend", "crash-point", "careless-operator",
 		"isolate-all", "majorities-ring", "delay", "loss", "resets",
 		"disk-stuck-all", "disk-full-majority", "power-loss-all", "power-loss-majority", "damage-files",
-		"cpu-short", // its scripts keep all nodes busy
+		"cpu-short",  // its scripts keep all nodes busy
+		"quota-full", // the holders get no locks
 	}, n.Name)
 }
 
@@ -184,7 +185,7 @@ func (n Nemesis) Alias() string {
 
 // Find finds a nemesis by its name, or by its alias.
 func Find(name string) (Nemesis, error) {
-	for _, one := range slices.Concat(All(), OfVoters()) {
+	for _, one := range slices.Concat(All(), OfVoters(), OfJobs()) {
 		if name != "" && (one.Name == name || one.Alias() == name) {
 			return one, nil
 		}

@@ -49,6 +49,7 @@ func All() []Suite {
 			availability(),
 		},
 		{"voters", "instances with the setting voters come and go under faults; 20 minutes", voters()},
+		{"jobs", "scheduled jobs under faults and full quotas; three minutes", jobs()},
 	}
 }
 

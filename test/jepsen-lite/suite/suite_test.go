@@ -36,7 +36,7 @@ func TestEveryRunOfEverySuiteIsPossibleAndHasItsOwnName(t *testing.T) {
 			}
 		}
 		for _, one := range nemesis.All() {
-			exempt := suite.Name == "partial" || suite.Name == "voters" ||
+			exempt := suite.Name == "partial" || suite.Name == "voters" || suite.Name == "jobs" ||
 				(suite.Name == "availability" && one.Draws == 0)
 			if !used[one.Name] && one.Name != "none" && !exempt {
 				t.Errorf("no run of suite %s has the nemesis %s", suite.Name, one.Name)

@@ -81,6 +81,11 @@ var All = []Workload{
 		Checkers: holdCheckers("live-contexts", "waits", "fifo"),
 	},
 	{
+		Name: Jobs, Actors: 1, Act: jobsActor, Separate: true,
+		About:    "scheduled jobs with ticks and periods, whose calls wait, fail and come late",
+		Checkers: []string{"exclusion-log", "jobs"},
+	},
+	{
 		Name: "exactly-once", Actors: 2, Act: onceActor,
 		About:    "numbered acquires that are retried immediately and after they ended",
 		Checkers: []string{"exclusion-log", "numbered"},

@@ -25,6 +25,8 @@ type Workload struct {
 	// Checkers are the names of those in package check that judge it, besides those that judge
 	// every run. A workload that none of them can convict makes a run unknown.
 	Checkers []string
+	// Separate is set if it runs only where it is named, because its checker excludes some faults.
+	Separate bool
 }
 
 // Find finds a workload by its name.
@@ -34,14 +36,17 @@ func Find(name string) (Workload, error) {
 			return one, nil
 		}
 	}
-	return Workload{}, fmt.Errorf("there is no workload %q; the workloads are %v", name, Names())
+	return Workload{}, fmt.Errorf("there is no workload %q; the workloads are %v and %s", name,
+		Names(), Jobs)
 }
 
-// Names lists the workloads.
+// Names lists the workloads that run together.
 func Names() []string {
 	var names []string
 	for _, one := range All {
-		names = append(names, one.Name)
+		if !one.Separate {
+			names = append(names, one.Name)
+		}
 	}
 	return names
 }

@@ -16,7 +16,7 @@ type ClusterBug struct {
 
 // ClusterBugs returns all such bugs.
 func ClusterBugs() []ClusterBug {
-	return slices.Concat(clusterBugs, waitBugs, outageBugs)
+	return slices.Concat(clusterBugs, waitBugs, outageBugs, jobBugs)
 }
 
 var clusterBugs = []ClusterBug{
