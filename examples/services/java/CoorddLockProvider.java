@@ -1,3 +1,4 @@
+import io.github.coordd.CoorddException;
 import io.github.coordd.Held;
 import io.github.coordd.LockBusyException;
 import io.github.coordd.LockLostException;
@@ -12,8 +13,10 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 
-/** Gives ShedLock the locks of coordd. lockAtMostFor must be from 500 ms to one day. */
+/** Gives ShedLock the locks of coordd. */
 public final class CoorddLockProvider implements LockProvider {
+  private static final Duration LONGEST = Duration.ofDays(1);
+
   // By thread and not by name, so that a job that outlasts its lock never gets the next token.
   private static final ThreadLocal<Deque<Held>> HOLDS =
       ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
@@ -36,20 +39,30 @@ public final class CoorddLockProvider implements LockProvider {
 
   @Override
   public Optional<SimpleLock> lock(LockConfiguration job) {
-    var options = LockOptions.defaults()
-        .withMaxHold(job.getLockAtMostFor())
-        .withAtLeast(job.getLockAtLeastFor());
     try {
-      var held = locker.lock(job.getName(), Duration.ZERO, options);
+      var held = locker.lock(job.getName(), Duration.ZERO, options(job));
       var holds = HOLDS.get();
       holds.push(held);
       return Optional.of(() -> unlock(holds, held));
     } catch (LockBusyException e) {
       return Optional.empty();
+    } catch (CoorddException | IllegalArgumentException e) {
+      throw new LockException("cannot lock " + job.getName(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new LockException("interrupted while locking " + job.getName(), e);
     }
+  }
+
+  // A job that is cut off from the cluster keeps running, so its lock must outlast lockAtMostFor
+  // without a renewal. The margin is for a session that was opened before the call.
+  private static LockOptions options(LockConfiguration job) {
+    var atMost = job.getLockAtMostFor();
+    var ttl = atMost.plusSeconds(2);
+    var options = LockOptions.defaults()
+        .withTtl(ttl.compareTo(LONGEST) < 0 ? ttl : LONGEST)
+        .withAtLeast(job.getLockAtLeastFor());
+    return atMost.compareTo(LONGEST) <= 0 ? options.withMaxHold(atMost) : options;
   }
 
   private static void unlock(Deque<Held> holds, Held held) {

@@ -41,6 +41,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("provider", func(t *testing.T) {
 			sample{d, dir, java("ProviderCases")}.start(t, nil).expectExit(t, true, "passed")
 		})
+		t.Run("spring", sample{d, dir, java("SpringReport")}.testSpringReport)
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)

@@ -1,3 +1,4 @@
+import io.github.coordd.FakeLocker;
 import io.github.coordd.Locker;
 import java.time.Duration;
 import java.time.Instant;
@@ -5,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockingTaskExecutor;
+import net.javacrumbs.shedlock.support.LockException;
 
 /** Runs jobs through ShedLock with the sample's provider, and fails if one behaves wrongly. */
 final class ProviderCases {
@@ -17,6 +19,10 @@ final class ProviderCases {
     runningJobExcludesOthers();
     finishedJobKeepsItsLockAtLeast();
     hungJobLosesItsLockAndKeepsItsError();
+    lockNeedsNoRenewal(LONG, Duration.ofMinutes(45));
+    lockNeedsNoRenewal(Duration.ofDays(1), Duration.ofHours(18));
+    lockNeedsNoRenewal(Duration.ofDays(2), Duration.ofHours(18));
+    outageGivesTheExceptionOfShedLock();
     try {
       CoorddLockProvider.held();
       throw new AssertionError("a lock has outlasted its job");
@@ -59,6 +65,23 @@ final class ProviderCases {
       throw new AssertionError("the job's error has vanished");
     } catch (ArithmeticException e) {
       require(e == failure, "the caller gets the job's error");
+    }
+  }
+
+  private static void lockNeedsNoRenewal(Duration atMost, Duration safeFor) {
+    var lock = new CoorddLockProvider(new Locker()).lock(job("cut-off", atMost, Duration.ZERO));
+    CoorddLockProvider.held().check(safeFor);
+    lock.orElseThrow().unlock();
+  }
+
+  private static void outageGivesTheExceptionOfShedLock() {
+    var locker = new FakeLocker();
+    locker.setAvailable(false);
+    try {
+      new CoorddLockProvider(locker).lock(job("outage", LONG, Duration.ZERO));
+      throw new AssertionError("an outage gave no error");
+    } catch (LockException expected) {
+      // ShedLock's callers catch this class.
     }
   }
 

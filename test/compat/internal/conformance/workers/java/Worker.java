@@ -287,7 +287,11 @@ final class Worker {
   }
 
   private static String hold(Command command) throws InterruptedException, WorkException {
-    if (command.has("tick")) {
+    if (command.has("period_ms")) {
+      return "&outcome=" + word(command.locker().oncePer(command.get("name"),
+          command.duration("period_ms"), command.timeout("wait_ms"), options(command),
+          held -> work(command, held)));
+    } else if (command.has("tick")) {
       return "&outcome=" + word(command.locker().once(command.get("name"), command.get("tick"),
           command.timeout("wait_ms"), options(command), held -> work(command, held)));
     }

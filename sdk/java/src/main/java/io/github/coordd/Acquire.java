@@ -36,10 +36,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   private final Engine engine;
-
-  /** It is null for a mark, which neither takes a spare session nor leads to one. */
   private final Spares spares;
-
   private final Claim claim;
   private final Clock clock;
   private final long beganAt;
@@ -74,10 +71,11 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private boolean isWaitOver;
   private long answerUntil;
   private long token;
+  private long beganMs;
   private int restarts;
   private int lateRenewals;
 
-  /** The result is one of these two. */
+  /** The result is one of these two, or neither if the run of a job is done. */
   private Block block;
 
   private Supplier<CoorddException> error;
@@ -88,11 +86,14 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     this.spares = spares;
     this.claim = claim;
     clock = engine.clock;
-    beganAt = clock.now();
+    beganAt = claim.job() == null ? clock.now() : clock.exactNow();
     waitUntil = beganAt + claim.waitMs();
   }
 
-  /** Waits for the block. If it throws, no lock and no place in the queue remain. */
+  /**
+   * Waits for the block, or returns null if the run of a job is done. If it throws, no lock and no
+   * place in the queue remain.
+   */
   Block run() throws InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException();
@@ -114,11 +115,13 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     if (error != null) {
       throw error.get();
     }
-    block.endIfLost(); // This thread may have been paused since the grant.
+    if (block != null) {
+      block.endIfLost(); // This thread may have been paused since the grant.
+    }
     return block;
   }
 
-  /** Starts an acquire for another call, whose functions get the result. */
+  /** Starts the acquire of a lock without a waiting thread. The functions get the result. */
   void start(Consumer<Block> onGranted, Consumer<CoorddException> onFailed) {
     onResult = () -> {
       if (block != null) {
@@ -135,16 +138,14 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     retry = engine.loop.new Timer(this::onRetry);
     pipeline = engine.opens;
     engine.add(this);
-    if (engine.isClosed && !claim.isMark()) {
+    if (engine.isClosed) {
       fail(LockerClosedException::new);
       return;
     }
     timer.set(waitUntil);
-    if (!claim.isMark()) {
-      session = spares.take(claim.options().ttlMs, this);
-      hasSpare = session != null;
-      leavesSpare = hasSpare || spares.followsBlock(claim.options().ttlMs);
-    }
+    session = spares.take(claim.options().ttlMs, this);
+    hasSpare = session != null;
+    leavesSpare = hasSpare || spares.followsBlock(claim.options().ttlMs);
     if (!hasSpare) {
       open();
     } else if (!session.isOpening()) {
@@ -168,10 +169,8 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
 
   @Override
   public void onLockerClosed(Consumer<CountDownLatch> awaited) {
-    if (!claim.isMark()) {
-      fail(LockerClosedException::new);
-      awaited.accept(hasResult);
-    }
+    fail(LockerClosedException::new);
+    awaited.accept(hasResult);
   }
 
   @Override
@@ -314,8 +313,11 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   }
 
   private List<Object> acquireCommand() {
-    // Only the secret lets a new connection have the wait withdrawn if this process dies.
     List<Object> command = new ArrayList<>(claim.command());
+    if (claim.job() != null && claim.job().hasPeriod()) {
+      command.addAll(List.of("AGE", clock.exactNow() - beganAt));
+    }
+    // Only the secret lets a new connection have the wait withdrawn if this process dies.
     command.addAll(List.of("SESSION", session.id, session.secret, "OWNER", "hold"));
     // Without WAIT, the command leaves the queue and learns who holds the lock.
     long left = waitUntil - clock.now();
@@ -343,7 +345,12 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private void handleOutcome(Object outcome) {
     Long granted = Replies.integer(outcome, "token");
     Long untilMs = Replies.integer(outcome, "until_ms");
-    if (granted == null || claim.options().maxHoldMs > 0 && untilMs == null) {
+    Long began = claim.job() == null ? Long.valueOf(0) : Replies.integer(outcome, "began_ms");
+    if (granted != null && began == null && state == State.WAITING) {
+      change(State.ACQUIRING); // The cluster has not checked whether the run is done.
+      return;
+    } else if (granted == null || began == null
+        || claim.options().maxHoldMs > 0 && untilMs == null) {
       onRefused(Replies.asError(outcome));
       return;
     }
@@ -352,6 +359,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     }
     change(State.GRANTED);
     token = granted;
+    beganMs = began;
     lateRenewals = 0;
     tryToEnter();
   }
@@ -359,7 +367,9 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
   private void onRefused(ReplyError refusal) {
     String code = refusal.code();
     boolean isWaiting = state == State.WAITING;
-    if (code.equals("HELD")) {
+    if (code.equals("DONE") && claim.job() != null) {
+      close();
+    } else if (code.equals("HELD")) {
       boolean isOwn = engine.sessionIds.contains(Replies.holdingSession(refusal));
       fail(() -> Replies.busyError(claim.label(), refusal, isOwn));
     } else if (RESTART_CODES.contains(code)) {
@@ -392,10 +402,8 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
       session.renewBy(now);
       return;
     }
-    block = new Block(engine, claim, session, token, closed);
-    if (!claim.isMark()) {
-      block.onReleased = () -> spares.onReleased(claim.options().ttlMs, leavesSpare);
-    }
+    block = new Block(engine, claim, session, token, beganMs, closed);
+    block.onReleased = () -> spares.onReleased(claim.options().ttlMs, leavesSpare);
     engine.events.report(Event.Kind.GRANTED, claim, beganAt, null);
     finish();
   }

@@ -17,7 +17,11 @@ final class Block implements Call, Session.Owner {
   }
 
   final Claim claim;
+  final Session session;
   final long token;
+
+  /** When the call of a job with a period began, on the cluster's clock. */
+  final long beganMs;
 
   /** The result of the work is durable. */
   volatile boolean isDone;
@@ -27,7 +31,6 @@ final class Block implements Call, Session.Owner {
 
   private final Engine engine;
   private final Clock clock;
-  private final Session session;
   private final long enteredAt;
   private final CountDownLatch ended;
   private final CountDownLatch lostOrReleased = new CountDownLatch(1);
@@ -39,11 +42,13 @@ final class Block implements Call, Session.Owner {
   private volatile WeakReference<Object> handle;
 
   /** Takes over the session of an acquire. It counts {@code ended} down once that is closed. */
-  Block(Engine engine, Claim claim, Session session, long token, CountDownLatch ended) {
+  Block(
+      Engine engine, Claim claim, Session session, long token, long beganMs, CountDownLatch ended) {
     this.engine = engine;
     this.claim = claim;
     this.session = session;
     this.token = token;
+    this.beganMs = beganMs;
     this.ended = ended;
     clock = engine.clock;
     enteredAt = clock.now();
@@ -105,16 +110,23 @@ final class Block implements Call, Session.Owner {
   }
 
   void close() {
+    end(session::close);
+  }
+
+  /** Ends the work once. {@code release} starts the request that closes the session. */
+  void end(Runnable release) {
     if (state != State.RUNNING) {
       return;
     }
-    state = State.CLOSING;
-    if (session.loss() != null) {
-      session.lose(session.loss()); // This reports a loss that only the caller has noticed.
-      session.close();
+    String loss = session.loss();
+    if (loss != null) {
+      session.lose(loss); // This reports a loss that only the caller has noticed.
     } else {
       engine.events.report(Event.Kind.RELEASED, claim, enteredAt, null);
-      session.close();
+    }
+    state = State.CLOSING;
+    release.run();
+    if (loss == null) {
       onReleased.run();
     }
   }
@@ -132,8 +144,10 @@ final class Block implements Call, Session.Owner {
   @Override
   public void onLost() {
     lostOrReleased.countDown();
-    engine.log.warn(lossError().getMessage());
-    engine.events.report(Event.Kind.LOST, claim, enteredAt, this::lossError);
+    if (state == State.RUNNING) { // Later, the mark of a job may have closed the session.
+      engine.log.warn(lossError().getMessage());
+      engine.events.report(Event.Kind.LOST, claim, enteredAt, this::lossError);
+    }
   }
 
   @Override

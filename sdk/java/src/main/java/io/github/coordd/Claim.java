@@ -12,10 +12,9 @@ import java.util.TreeMap;
 
 /**
  * What to acquire. The factories check the arguments. The command lacks the options for the session
- * and the wait. A mark of {@link Once} outlasts the close of the Locker, and has no events.
+ * and the wait. The job is null unless the lock is for one.
  */
-record Claim(
-    List<String> names, List<Object> command, long waitMs, LockOptions options, boolean isMark) {
+record Claim(List<String> names, List<Object> command, long waitMs, LockOptions options, Job job) {
   /** The longest names of that number still fit into the 4 MiB of a request. */
   private static final int MAX_NAMES = 1000;
 
@@ -44,9 +43,13 @@ record Claim(
     return of(List.of(name), List.of("SEMAPHORE.ACQUIRE", name, limit), wait, options);
   }
 
-  static Claim mark(String name, long keepMs, LockOptions options) {
-    return new Claim(List.of(name), List.of("LOCK.ACQUIRE", name, "ATLEAST", keepMs), 0,
-        LockOptions.defaults().withTtl(Duration.ofMillis(options.ttlMs)), true);
+  static Claim job(String name, Job job, Duration wait, LockOptions options) {
+    require(!options.shared && options.atLeastMs == 0,
+        "once does not accept the options shared and atLeast");
+    Claim lock = lock(List.of(name), wait, options.withoutKeep());
+    List<Object> command = new ArrayList<>(lock.command);
+    command.addAll(job.words());
+    return new Claim(lock.names, command, lock.waitMs, lock.options, job);
   }
 
   private static Claim of(
@@ -60,7 +63,7 @@ record Claim(
     command.addAll(options.atLeastMs > 0 ? List.of("ATLEAST", options.atLeastMs) : List.of());
     command.addAll(options.maxHoldMs > 0 ? List.of("MAXHOLD", options.maxHoldMs) : List.of());
     command.addAll(options.meta.isEmpty() ? List.of() : List.of("META", options.meta));
-    return new Claim(names, command, Clock.toMillis("wait", wait), options, false);
+    return new Claim(names, command, Clock.toMillis("wait", wait), options, null);
   }
 
   /** Names the lock in a message. */

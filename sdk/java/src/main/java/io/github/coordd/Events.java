@@ -27,7 +27,7 @@ final class Events {
 
   /** Reports what has ended now, and has begun at {@code since}. The error may be null. */
   void report(Event.Kind kind, Claim claim, long since, Supplier<CoorddException> error) {
-    if (hook == null || claim.isMark()) {
+    if (hook == null) {
       return;
     }
     var duration = Duration.ofMillis(clock.now() - since);

@@ -18,6 +18,7 @@ import java.util.Set;
 final class FakeCluster implements Connector {
   private static final String EXCLUSIVE = "exclusive";
   private static final String SHARED = "shared";
+  private static final Set<String> FLAGS = Set.of("SHARED", "ASYNC", "CLOSE");
 
   /** A session, and its place in a queue or its hold. */
   private static final class Entry {
@@ -36,6 +37,9 @@ final class FakeCluster implements Connector {
     long maxHoldMs;
     String meta = "";
     FakeLink subscriber;
+
+    /** It is null for a plain lock. */
+    FakeJobs.Run run;
 
     /** It is 0 before the grant. */
     long token;
@@ -59,6 +63,7 @@ final class FakeCluster implements Connector {
 
   private final Engine engine;
   private final Loop.Timer timer;
+  private final FakeJobs jobs = new FakeJobs();
   private final Map<String, Entry> entries = new LinkedHashMap<>();
 
   /** The holders and the waiters of each name that is in use, in the order of their arrival. */
@@ -138,6 +143,12 @@ final class FakeCluster implements Connector {
   private void advance() {
     now = engine.clock.now();
     entries.values().stream().filter(one -> one.freeAt() <= now).toList().forEach(this::remove);
+    for (Entry entry : List.copyOf(entries.values())) {
+      if (entry.token == 0 && isAvailable && refusalOfRun(entry.run) instanceof ReplyError error) {
+        remove(entry);
+        entry.subscriber.push(List.of("refused", entry.names.getFirst(), entry.id, error.text()));
+      }
+    }
     boolean hasWaiters = false;
     long next = Loop.NEVER;
     for (Entry entry : entries.values()) {
@@ -175,6 +186,11 @@ final class FakeCluster implements Connector {
       }
       case "LOCK.AWAIT" -> state(entry);
       case "LOCK.INFO" -> info(command.get(1).toString());
+      case "JOB.DONE" -> {
+        Map<Object, Object> options = options(command, 3);
+        jobs.mark(FakeJobs.Run.of(command.get(1), options, now), now);
+        yield execute(List.of("SESSION.CLOSE", options.get("SESSION")), link);
+      }
       default -> acquire(command, link);
     };
   }
@@ -189,18 +205,23 @@ final class FakeCluster implements Connector {
     return entry;
   }
 
-  private Object acquire(List<Object> command, FakeLink link) {
-    boolean isMulti = command.getFirst().equals("LOCK.MACQUIRE");
-    boolean isPermit = command.getFirst().equals("SEMAPHORE.ACQUIRE");
-    int namesEnd = isMulti ? 2 + (Integer) command.get(1) : 2;
+  private static Map<Object, Object> options(List<Object> command, int from) {
     Map<Object, Object> options = new HashMap<>();
-    for (var words = command.listIterator(isPermit ? 3 : namesEnd); words.hasNext(); ) {
+    for (var words = command.listIterator(from); words.hasNext(); ) {
       Object option = words.next();
-      options.put(option, option.equals("SHARED") || option.equals("ASYNC") ? "" : words.next());
+      options.put(option, FLAGS.contains(option) ? "" : words.next());
       if (option.equals("SESSION")) {
         words.next(); // the secret
       }
     }
+    return options;
+  }
+
+  private Object acquire(List<Object> command, FakeLink link) {
+    boolean isMulti = command.getFirst().equals("LOCK.MACQUIRE");
+    boolean isPermit = command.getFirst().equals("SEMAPHORE.ACQUIRE");
+    int namesEnd = isMulti ? 2 + (Integer) command.get(1) : 2;
+    Map<Object, Object> options = options(command, isPermit ? 3 : namesEnd);
     Entry entry = entries.get(options.get("SESSION"));
     if (entry == null || entry.end() <= now || entry.token != 0) {
       return state(entry);
@@ -213,6 +234,7 @@ final class FakeCluster implements Connector {
     entry.maxHoldMs = (Long) options.getOrDefault("MAXHOLD", 0L);
     entry.meta = options.getOrDefault("META", "").toString();
     entry.subscriber = link;
+    entry.run = FakeJobs.Run.of(command.get(1), options, now);
     ReplyError refusal = refusal(entry, options.containsKey("WAIT"));
     if (refusal != null) {
       remove(entry);
@@ -233,7 +255,9 @@ final class FakeCluster implements Connector {
         return new ReplyError("CONFLICT '" + name + "' is in use with another mode or limit");
       }
     }
-    if (waits || isNext(entry)) {
+    if (refusalOfRun(entry.run) instanceof ReplyError error) {
+      return error;
+    } else if (waits || isNext(entry)) {
       return null;
     }
     String details = entry.names.stream().flatMap(name -> holders(name).stream()).findFirst()
@@ -241,6 +265,14 @@ final class FakeCluster implements Connector {
             .formatted(holder.id, holder.client.replaceAll("[\"\\\\]", "\\\\$0")))
         .orElse("");
     return new ReplyError("HELD the lock is taken {\"name\":\"\"" + details + "}");
+  }
+
+  private ReplyError refusalOfRun(FakeJobs.Run run) {
+    if (run != null && jobs.isDone(run, now)) {
+      return new ReplyError("DONE the run has succeeded");
+    }
+    return run != null && run.isTooOld(now)
+        ? new ReplyError("ERR the call is older than keep plus half its period") : null;
   }
 
   /** Reports whether all who came earlier have been granted, and leave room for this entry. */
@@ -297,6 +329,7 @@ final class FakeCluster implements Connector {
     }
     return Map.of("session", entry.id, "secret", "", "now_ms", now, "deadline_ms", entry.deadline,
         "losses_total", 0L, "waiter", entry.id, "until_ms", entry.until(),
+        "began_ms", entry.run == null ? 0 : entry.run.beganMs(),
         entry.token == 0 ? "queued" : "token", Math.max(entry.token, 1));
   }
 

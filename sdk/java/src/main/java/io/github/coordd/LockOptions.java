@@ -5,6 +5,8 @@ import java.time.Duration;
 
 /** The options of an acquire. They are immutable, so each method returns a changed copy. */
 public final class LockOptions {
+  static final long MAX_KEEP_MS = 400 * Clock.DAY_MS;
+
   final long ttlMs;
   final boolean shared;
   final long atLeastMs;
@@ -100,15 +102,16 @@ public final class LockOptions {
   }
 
   /**
-   * Sets how long {@link Locker#once} remembers a finished tick. Locks and permits refuse this
-   * option.
+   * Sets how long {@link Locker#once} remembers a finished tick, or how long after its period
+   * {@link Locker#oncePer} remembers a success. Locks and permits refuse this option.
    *
-   * @param keep from 500 ms to one day, which is the default
+   * @param keep from 500 ms to 400 days. The default is 26 hours.
    * @return the changed options
    * @throws IllegalArgumentException if the time is out of range
    */
   public LockOptions withKeep(Duration keep) {
-    long ms = upToOneDay("keep", keep, 500);
+    long ms = Clock.toMillis("keep", keep);
+    Arguments.require(ms >= 500 && ms <= MAX_KEEP_MS, "keep must be between 500 ms and 400 days");
     return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, ms, weight);
   }
 

@@ -272,7 +272,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
    * @param tick the scheduled time, such as a date
-   * @param work the job
+   * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it
    * @throws InterruptedException if the thread is interrupted before the work has succeeded
@@ -288,7 +288,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
    * @param tick the scheduled time, such as the number of a period
-   * @param work the job
+   * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it
    * @throws InterruptedException if the thread is interrupted before the work has succeeded
@@ -307,7 +307,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param tick the scheduled time, such as the number of a period
    * @param wait how long to wait for the job's lock
    * @param options the options
-   * @param work the job
+   * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it
    * @throws InterruptedException if the thread is interrupted before the work has succeeded
@@ -322,13 +322,16 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * the exclusive lock {@code name}. Only work that succeeds marks its tick, so a retry of failed
    * work runs, and a late copy of finished work does not.
    *
-   * <p>The mark is the lock {@code NAME#once:TICK}, which stays taken for the time of
-   * {@link LockOptions#withKeep}. A crash between the work and the mark repeats the work. So does
-   * an outage of more than one TTL at that point; the call then logs a warning, and still returns
-   * {@link Outcome#RAN}.
+   * <p><b>The work must commit before it returns.</b> Its result is not seen, so a transaction
+   * around this call, or a future or a {@code Mono} that the work returns, can fail after the mark.
    *
-   * <p>The call needs the permission {@code lock.info}, and access to both names. It fails as
-   * {@link #lock(String, Duration, LockOptions)} does, except that a busy lock is an outcome.
+   * <p>The mark lasts for the time of {@link LockOptions#withKeep}. A crash between the work and
+   * the mark repeats the work. So does an outage of more than one TTL at that point; the call then
+   * logs a warning, and still returns {@link Outcome#RAN}.
+   *
+   * <p>The call needs access to the names {@code NAME} and {@code NAME#once:TICK}. It fails as
+   * {@link #lock(String, Duration, LockOptions)} does, except that a busy lock is an outcome. If
+   * the cluster has no room for the mark, the call is unavailable, and the work does not run.
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
@@ -337,7 +340,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    * @param wait how long to wait for the job's lock
    * @param options the options, except {@code withShared}, {@code withAtLeast} and
    *     {@code withWeight}
-   * @param work the job
+   * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it. The tick is not marked then.
    * @throws InterruptedException if the thread is interrupted before the work has succeeded. A
@@ -348,7 +351,52 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   public <E extends Exception> Outcome once(String name, String tick, Duration wait,
       LockOptions options, Work<E> work) throws E, InterruptedException {
     Objects.requireNonNull(work, "work");
-    return new Once(engine, spares, name, tick, wait, options).<E>run(work::run);
+    Claim claim = Claim.job(name, Job.ofTick(name, tick, options), wait, options);
+    return Once.<E>run(engine, spares, claim, work::run);
+  }
+
+  /**
+   * Calls {@link #oncePer(String, Duration, Duration, LockOptions, Work)} with the default options.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param period the shortest time between two scheduled runs
+   * @param wait how long to wait for the job's lock
+   * @param work the job, which must commit before it returns
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome oncePer(
+      String name, Duration period, Duration wait, Work<E> work) throws E, InterruptedException {
+    return oncePer(name, period, wait, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Is like {@link #once(String, String, Duration, LockOptions, Work)}, for a scheduler that gives
+   * no tick. The call is skipped if a successful call began later than half a period before it.
+   *
+   * <p>A period is for calls that begin on time, however long they then wait. A retry that a queue
+   * or a platform starts later needs a tick, or it could count as the next run.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param period the shortest time between two scheduled runs, from 1 s to 400 days
+   * @param wait how long to wait for the job's lock, and so to take over a run that fails elsewhere
+   * @param options the options, except {@code withShared}, {@code withAtLeast} and
+   *     {@code withWeight}
+   * @param work the job, which must commit before it returns
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it. The run is not marked then.
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   * @throws LockLostException as in {@code once}
+   */
+  public <E extends Exception> Outcome oncePer(String name, Duration period, Duration wait,
+      LockOptions options, Work<E> work) throws E, InterruptedException {
+    // As an overload of once, it would make a call with Mockito's any() ambiguous.
+    Objects.requireNonNull(work, "work");
+    Claim claim = Claim.job(name, Job.ofPeriod(period, options), wait, options);
+    return Once.<E>run(engine, spares, claim, work::run);
   }
 
   /**
@@ -419,7 +467,8 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   @FunctionalInterface
   public interface Work<E extends Exception> {
     /**
-     * Does the work. It has succeeded if it returns.
+     * Does the work. It has succeeded if it returns, so it must have committed by then, and must
+     * not leave anything to a future or a {@code Mono}.
      *
      * @param held the job's lock, which {@code once} closes
      * @throws E if the work fails

@@ -1,69 +1,150 @@
 package io.github.coordd;
 
 import java.lang.System.Logger.Level;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 
-/** One call of {@link Locker#once}. It runs on the caller's thread. */
-final class Once {
-  private static final String SEPARATOR = "#once:";
-
+/**
+ * One call of {@link Locker#once}. Callers use {@link #run}. The other methods mark the run, on the
+ * engine's thread, where no interrupt reaches them.
+ */
+final class Once implements Call, Request {
   /** The public {@link Locker.Work}, which this class cannot name without a cycle. */
-  interface Job<E extends Exception> {
+  interface Work<E extends Exception> {
     void run(Held held) throws E, InterruptedException;
   }
 
   private final Engine engine;
-  private final Spares spares;
-  private final Claim job;
-  private final String markName;
-  private final Claim mark;
+  private final Block block;
+  private final CountDownLatch ended = new CountDownLatch(1);
+  private final CompletableFuture<Void> exitDelay = new CompletableFuture<>();
+  private Loop.Timer timer;
+  private Loop.Timer retry;
+  private int refusals;
 
-  Once(Engine engine, Spares spares, String name, String tick, Duration wait, LockOptions options) {
-    Arguments.require(!tick.isEmpty() && !tick.contains(SEPARATOR),
-        "tick must not be empty or contain " + SEPARATOR);
-    Arguments.require(!options.shared && options.atLeastMs == 0,
-        "once does not accept the options shared and atLeast");
+  /** Why the run has no mark, or null. */
+  private String problem;
+
+  private Once(Engine engine, Block block) {
     this.engine = engine;
-    this.spares = spares;
-    job = Claim.lock(List.of(name), wait, options.withoutKeep());
-    markName = name + SEPARATOR + tick;
-    Arguments.checkName("NAME" + SEPARATOR + "TICK", markName);
-    mark = Claim.mark(markName, options.keepMs == 0 ? Clock.DAY_MS : options.keepMs, options);
+    this.block = block;
   }
 
-  <E extends Exception> Outcome run(Job<E> work) throws E, InterruptedException {
-    if (isMarked()) {
-      return Outcome.ALREADY_DONE;
-    }
+  static <E extends Exception> Outcome run(Engine engine, Spares spares, Claim claim, Work<E> work)
+      throws E, InterruptedException {
     Block block;
     try {
-      block = new Acquire(engine, spares, job).run();
+      block = new Acquire(engine, spares, claim).run();
     } catch (LockBusyException _) {
-      return isMarked() ? Outcome.ALREADY_DONE : Outcome.RUNNING_ELSEWHERE;
+      return Outcome.RUNNING_ELSEWHERE;
+    }
+    if (block == null) {
+      return Outcome.ALREADY_DONE;
     }
     try (var held = new Held(block)) {
-      if (isMarked()) { // Another runner has finished since the first reading.
-        held.done();
-        return Outcome.ALREADY_DONE;
-      }
-      block.endIfLost();
       work.run(held);
       block.endIfLost();
       held.done();
-      setMark();
+      // An error would make the caller repeat finished work.
+      if (new Once(engine, block).mark() instanceof String problem) {
+        Log.LOGGER.log(Level.WARNING, "the work of " + claim.label()
+            + " has finished, but may run again, because its mark could not be set: " + problem);
+      }
       return Outcome.RAN;
     }
   }
 
-  private boolean isMarked() throws InterruptedException {
-    return !Query.isFree(engine, markName);
+  /** Waits even on an interrupted thread. Returns why the mark could not be set, or null. */
+  private String mark() {
+    try {
+      engine.loop.post(this::start);
+    } catch (UnavailableException e) {
+      return e.getMessage();
+    }
+    return Waits.forResultUninterruptibly(ended, block.claim.options().ttlMs)
+        ? problem : Waits.noResult().getMessage();
   }
 
-  /** It throws nothing, because an error would make the caller repeat finished work. */
-  private void setMark() {
-    new Marker(engine, mark).run().ifPresent(error -> Log.LOGGER.log(Level.WARNING,
-        "the work has finished, but may run again, because the mark " + mark.label()
-            + " could not be set: " + error.getMessage()));
+  @Override
+  public boolean needsRenewals() {
+    return true;
+  }
+
+  @Override
+  public Kind kind() {
+    return Kind.CLOSE;
+  }
+
+  @Override
+  public long deadline() {
+    return Loop.NEVER;
+  }
+
+  @Override
+  public void onDropped() {}
+
+  @Override
+  public List<Object> command() {
+    Job job = block.claim.job();
+    List<Object> command =
+        new ArrayList<>(List.of("JOB.DONE", block.claim.names().getFirst(), block.token));
+    command.addAll(job.words());
+    command.addAll(job.hasPeriod() ? List.of("BEGAN", block.beganMs) : List.of());
+    command.addAll(
+        List.of("SESSION", block.session.id, block.session.secret, "OWNER", "hold", "CLOSE"));
+    return command;
+  }
+
+  @Override
+  public boolean handle(List<Object> command, Object reply, long sentAt) {
+    String code = Replies.code(reply);
+    if (ended.getCount() == 0) {
+      return true;
+    }
+    problem = code.isEmpty() ? null : Replies.asError(reply).text();
+    if (Replies.NODE_CODES.contains(code) || Replies.isFromOldNode(reply)) {
+      return false;
+    } else if (Replies.LIMIT_CODES.contains(code)) {
+      retry.set(engine.clock.now() + Timeout.pauseAfter(++refusals));
+    } else {
+      finish();
+    }
+    return true;
+  }
+
+  @Override
+  public void repeat(List<Object> command) {
+    if (ended.getCount() > 0) {
+      engine.renewals.submit(this);
+    }
+  }
+
+  private void start() {
+    timer = engine.loop.new Timer(() -> {
+      problem = problem == null ? engine.problem(engine.renewals, this) : problem;
+      finish();
+    });
+    retry = engine.loop.new Timer(() -> engine.renewals.submit(this));
+    engine.add(this);
+    Exit.delayFor(exitDelay);
+    timer.set(engine.clock.now() + block.claim.options().ttlMs);
+    engine.renewals.submit(this);
+    block.end(() -> {}); // The session is renewed until the mark closes it.
+  }
+
+  private void finish() {
+    timer.set(Loop.NEVER);
+    retry.set(Loop.NEVER);
+    engine.renewals.withdraw(this);
+    if (problem == null) {
+      block.session.finish();
+    } else {
+      block.session.close();
+    }
+    engine.remove(this);
+    ended.countDown();
+    exitDelay.complete(null);
   }
 }

@@ -25,10 +25,6 @@ final class Query implements Call, Request {
     command = isBrief ? List.of("LOCK.INFO", name, "BRIEF") : List.of("LOCK.INFO", name);
   }
 
-  static boolean isFree(Engine engine, String name) throws InterruptedException {
-    return Replies.text(new Query(engine, name, true).ask(), "state").equals("free");
-  }
-
   static Optional<Holder> holder(Engine engine, String name) throws InterruptedException {
     Object info = new Query(engine, name, true).ask();
     Optional<Holder> first = Replies.holder(info);

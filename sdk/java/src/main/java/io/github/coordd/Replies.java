@@ -18,6 +18,8 @@ final class Replies {
 
   static final Set<String> LIMIT_CODES = Set.of("QUOTA", "LIMIT", "OOM");
 
+  private static final Pattern OLD_NODE =
+      Pattern.compile("ERR (unknown command|LOCK.ACQUIRE does not know \"(TICK|PERIOD)\")");
   private static final Pattern JSON_FIELD =
       Pattern.compile("[{,]\"(\\w+)\":\"((?:[^\"\\\\]|\\\\.)++)\"");
   private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\u(\\p{XDigit}{4})|\\\\(.)");
@@ -57,10 +59,16 @@ final class Replies {
     return reply instanceof ReplyError error ? error : new ReplyError("ERR unexpected reply");
   }
 
+  /** Reports whether a node has refused a command or an option that release 0.14 lacks. */
+  static boolean isFromOldNode(Object reply) {
+    return reply instanceof ReplyError error && OLD_NODE.matcher(error.text()).lookingAt();
+  }
+
   /** Returns the error for a refused command. A node's NOPERM names no more than one cause. */
   static MisconfiguredException misconfigured(ReplyError error, String verb, String label) {
-    return new MisconfiguredException(error.text() + (!error.code().equals("NOPERM") ? ""
-        : "; the call needs the permission " + verb.toLowerCase(Locale.ROOT) + " for " + label));
+    return new MisconfiguredException(error.text() + (error.code().equals("NOPERM")
+        ? "; the call needs the permission " + verb.toLowerCase(Locale.ROOT) + " for " + label
+        : isFromOldNode(error) ? "; upgrade the nodes first" : ""));
   }
 
   /** Returns the first holder in a reply to LOCK.INFO whose hold has not ended. */

@@ -160,6 +160,9 @@ final class Session implements Call, Request {
 
   /** Releases the lock or leaves the queue. It keeps trying for one TTL. */
   void close() {
+    if (state == State.CLOSING || state == State.CLOSED) {
+      return;
+    }
     final boolean wasQueued = pipeline().withdraw(this);
     state = State.CLOSING;
     if (id == null && wasQueued) {
@@ -169,6 +172,14 @@ final class Session implements Call, Request {
     Exit.delayFor(closed);
     if (id != null) {
       beginClose();
+    }
+  }
+
+  /** Ends a session that needs no further request, as when the mark of a job has closed it. */
+  void finish() {
+    if (state != State.CLOSED) {
+      end();
+      owner.onClosed();
     }
   }
 
@@ -332,11 +343,6 @@ final class Session implements Call, Request {
     closeUntil = clock.now() + ttlMs;
     timer.set(closeUntil);
     engine.renewals.submit(this);
-  }
-
-  private void finish() {
-    end();
-    owner.onClosed();
   }
 
   private void end() {

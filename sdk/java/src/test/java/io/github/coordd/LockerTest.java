@@ -94,7 +94,7 @@ class LockerTest {
         () -> locker.lockAll(List.of("a", "b"), FOREVER, shared),
         () -> locker.lock("a", FOREVER, keep), () -> locker.permit("a", 1, FOREVER, keep),
         () -> locker.lock("a", FOREVER, atLeast.withMaxHold(Duration.ofMillis(500))),
-        () -> plain.withMaxHold(Duration.ofMillis(499)), () -> plain.withKeep(Duration.ofDays(2)),
+        () -> plain.withMaxHold(Duration.ofMillis(499)), () -> plain.withKeep(Duration.ZERO),
         () -> plain.withMeta("é".repeat(512) + "x"), () -> locker.once("", 1, held -> {}),
         () -> plain.withWeight(0), () -> locker.permit("a", 2, FOREVER, plain.withWeight(3)),
         () -> locker.lock("a", FOREVER, plain.withWeight(1)),
@@ -513,9 +513,10 @@ class LockerTest {
   void missingPermissionIsNamed() {
     node.replies.put("LOCK.INFO", () -> "-NOPERM No permissions to access a key\r\n");
     node.replies.put("LOCK.MACQUIRE", node.replies.get("LOCK.INFO"));
+    node.replies.put("LOCK.ACQUIRE", node.replies.get("LOCK.INFO"));
     var locker = new Locker(engine);
     Map.<String, Executable>of("lock.info for 'a'", () -> locker.holder("a"),
-        "lock.info for 'a#once:7'", () -> locker.once("a", 7, held -> {}),
+        "lock.acquire for 'a'", () -> locker.once("a", 7, held -> {}),
         "lock.macquire", () -> locker.lockAll(List.of("a", "b"), FOREVER)).forEach((text, call) -> {
           var error = assertThrows(MisconfiguredException.class, call);
           assertTrue(error.getMessage().contains(text), error.getMessage());

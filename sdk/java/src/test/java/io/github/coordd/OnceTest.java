@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,7 +41,6 @@ class OnceTest {
     assertEquals(Outcome.RAN, locker.once("job", 1, NOTHING));
     assertEquals(Outcome.ALREADY_DONE, locker.once("job", "1", NEVER));
     assertEquals(Outcome.RAN, locker.once("job", 2, NOTHING));
-    assertThrows(LockBusyException.class, () -> locker.lock("job#once:2", ZERO));
   }
 
   @Test
@@ -51,9 +52,8 @@ class OnceTest {
     assertEquals(Outcome.RAN, locker.once("job", 2, Held::close));
     assertEquals(Outcome.RAN, locker.once("job", 3, held -> Thread.currentThread().interrupt()));
     assertTrue(Thread.interrupted());
-    assertEquals(Outcome.RAN, locker.once("job", 4, held -> locker.close()));
-    for (int tick : List.of(1, 2, 3, 4)) {
-      assertThrows(IllegalStateException.class, () -> locker.take("job#once:" + tick));
+    for (int tick : List.of(1, 2, 3)) {
+      assertEquals(Outcome.ALREADY_DONE, locker.once("job", tick, NEVER));
     }
   }
 
@@ -63,16 +63,17 @@ class OnceTest {
     locker.take("job");
     assertEquals(Outcome.ALREADY_DONE, locker.once("job", 1, MINUTE, PLAIN, NEVER));
     assertEquals(Outcome.RUNNING_ELSEWHERE, locker.once("job", 2, NEVER));
-    var copy = FakeLockerTest.queue(locker, () -> locker.once("job", 2, MINUTE, PLAIN, NEVER));
-    locker.take("job#once:2");
     locker.release("job");
-    assertEquals(Outcome.ALREADY_DONE, copy.get());
+    List<Future<Outcome>> copies = new ArrayList<>();
+    locker.once("job", 2, held -> copies.add(
+        FakeLockerTest.queue(locker, () -> locker.once("job", 2, MINUTE, PLAIN, NEVER))));
+    assertEquals(Outcome.ALREADY_DONE, copies.getFirst().get());
   }
 
   @Test
   void markLastsForKeep() throws Exception {
     locker.once("job", 1, ZERO, PLAIN.withKeep(Duration.ofMillis(500)), NOTHING);
-    locker.lock("job#once:1", MINUTE).close();
+    Thread.sleep(510);
     assertEquals(Outcome.RAN, locker.once("job", 1, NOTHING));
   }
 
@@ -87,32 +88,82 @@ class OnceTest {
     assertEquals(Outcome.RAN, locker.once("job", 1, MINUTE, PLAIN, NOTHING));
   }
 
+  @Test
+  void periodCountsFromTheStartOfTheCall() throws Exception {
+    final Duration second = Duration.ofSeconds(1);
+    assertEquals(Outcome.RAN, locker.oncePer("daily", Duration.ofDays(1), ZERO, NOTHING));
+    assertEquals(Outcome.ALREADY_DONE, locker.oncePer("daily", Duration.ofDays(1), ZERO, NEVER));
+    locker.take("job");
+    var late = FakeLockerTest.queue(locker, () -> locker.oncePer("job", second, MINUTE, NOTHING));
+    Thread.sleep(510);
+    locker.release("job");
+    assertEquals(Outcome.RAN, late.get());
+    assertEquals(Outcome.RAN, locker.oncePer("job", second, ZERO, NOTHING));
+  }
+
+  @Test
+  void periodAndKeepHaveLimits() throws Exception {
+    Duration longest = Duration.ofDays(400);
+    assertEquals(Outcome.RAN, locker.oncePer("a", longest, ZERO, PLAIN.withKeep(longest), NOTHING));
+    for (Duration period : List.of(Duration.ofMillis(999), longest.plusMillis(1))) {
+      assertThrows(IllegalArgumentException.class, () -> locker.oncePer("a", period, ZERO, NEVER));
+    }
+    assertThrows(IllegalArgumentException.class, () -> PLAIN.withKeep(longest.plusMillis(1)));
+  }
+
+  /** Mockito's any() has such a type, so a further overload would not compile. */
+  @Test
+  void argumentsOfInferredTypesSelectOneOverload() throws Exception {
+    assertEquals(Outcome.RAN, locker.once(any("job"), any("1"), NOTHING));
+    assertEquals(Outcome.RAN, locker.once(any("job"), any("2"), ZERO, PLAIN, NOTHING));
+  }
+
   @ParameterizedTest
-  @CsvSource({"QUOTA, 2", "HELD, 1", "NOPERM, 1"})
-  void markIsSetUnderTheLockAndRepeatedOnlyIfUnavailable(String code, int attempts)
+  @CsvSource({"QUOTA, 2, 0", "LOADING, 2, 0", "ERR unknown command, 2, 0", "NOPERM, 1, 1"})
+  void markClosesTheSessionAndIsRepeatedIfThatMayHelp(String code, int attempts, int closes)
       throws Exception {
     try (var node = new FakeNode()) {
-      node.replies.put("LOCK.INFO", () -> FakeNode.map("state", "free"));
-      node.replies.put("SESSION.OPEN",
-          () -> FakeNode.SESSION.replace("1-0", node.count("SESSION.OPEN") + "-0"));
-      node.replies.put("LOCK.ACQUIRE",
-          () -> node.count("LOCK.ACQUIRE") == 2 ? "-" + code + " no\r\n" : FakeNode.GRANT);
-      Locker real = Locker.builder().endpoints(node.address()).build();
-      FakeNode.nodes(real.engine).replyTimeout.observe(8000); // A busy machine repeats no request.
-      assertEquals(Outcome.RAN, real.once("job", 1, NOTHING));
-      assertEquals(attempts, node.count("LOCK.ACQUIRE job#once:1 ATLEAST 86400000 SESSION"));
-      assertEquals("SESSION.CLOSE 1-0 s", node.requests.get(node.requests.size() - 1));
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.map("token", 7, "began_ms", 42));
+      node.replies.put("JOB.DONE",
+          () -> node.count("JOB.DONE") == 1 ? "-" + code + " no\r\n" : "+OK\r\n");
+      Locker real = connect(node);
+      assertEquals(Outcome.RAN, real.oncePer("job", MINUTE, ZERO, held -> real.close()));
+      assertEquals(1, node.count("LOCK.ACQUIRE job PERIOD 60000 AGE "));
+      assertEquals(attempts,
+          node.count("JOB.DONE job 7 PERIOD 60000 BEGAN 42 SESSION 1-0 s OWNER hold CLOSE"));
+      assertEquals(closes, node.count("SESSION.CLOSE"));
     }
   }
 
   @Test
-  void markIsReadAgainWhenTheJobStaysBusy() throws Exception {
+  void grantThatWasNotCheckedIsAskedForAgain() throws Exception {
     try (var node = new FakeNode()) {
-      node.replies.put("LOCK.INFO",
-          () -> FakeNode.map("state", node.count("LOCK.ACQUIRE") == 0 ? "free" : "reserved"));
-      node.replies.put("LOCK.ACQUIRE", () -> "-HELD 'job' is held\r\n");
-      Locker real = Locker.builder().endpoints(node.address()).build();
-      assertEquals(Outcome.ALREADY_DONE, real.once("job", 1, NEVER));
+      node.replies.put("LOCK.ACQUIRE",
+          () -> node.count("LOCK.ACQUIRE") == 1 ? FakeNode.QUEUED : "-DONE it has run\r\n");
+      node.replies.put("LOCK.AWAIT", () -> FakeNode.GRANT);
+      assertEquals(Outcome.ALREADY_DONE, connect(node).once("job", 1, MINUTE, PLAIN, NEVER));
+      assertEquals(1, node.count("SESSION.CLOSE"));
     }
+  }
+
+  @Test
+  void oldNodeRunsNoWork() throws Exception {
+    try (var node = new FakeNode()) {
+      node.replies.put("LOCK.ACQUIRE", () -> "-ERR LOCK.ACQUIRE does not know \"TICK\" here\r\n");
+      var error = assertThrows(MisconfiguredException.class,
+          () -> connect(node).once("job", 1, NEVER));
+      assertTrue(error.getMessage().endsWith("upgrade the nodes first"), error.getMessage());
+    }
+  }
+
+  private static Locker connect(FakeNode node) {
+    Locker real = Locker.builder().endpoints(node.address()).build();
+    FakeNode.nodes(real.engine).replyTimeout.observe(8000); // A busy machine repeats no request.
+    return real;
+  }
+
+  @SuppressWarnings("unchecked")
+  private static <T> T any(Object value) {
+    return (T) value;
   }
 }

@@ -23,7 +23,7 @@ class OverloadTest {
     for (int i = 0; i < count; i++) {
       Thread.startVirtualThread(() -> {
         try {
-          Query.isFree(cluster.engine, "a");
+          Query.holder(cluster.engine, "a");
         } catch (InterruptedException e) {
           throw new AssertionError(e);
         }

@@ -1,0 +1,95 @@
+import io.github.coordd.LockOptions;
+import io.github.coordd.Locker;
+import io.github.coordd.LockerClosedException;
+import io.github.coordd.Outcome;
+import java.time.Duration;
+import java.time.Instant;
+import javax.sql.DataSource;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** A job with Spring's scheduler. Of all instances, one writes a report every five seconds. */
+@Configuration(proxyBeanMethods = false)
+@EnableScheduling
+class SpringReport {
+  static final class Job {
+    private static final String NAME = "reports:spring";
+    private static final Duration PERIOD = Duration.ofSeconds(5);
+    private static final LockOptions OPTIONS =
+        LockOptions.defaults().withTtl(Duration.ofSeconds(10));
+    // It outlasts the work plus the TTL, so this instance takes over a run that fails elsewhere.
+    private static final Duration WAIT = Duration.ofMinutes(1);
+
+    private final Locker locker;
+    private final JdbcTemplate database;
+    private final TransactionTemplate transaction;
+
+    Job(Locker locker, DataSource source) {
+      this.locker = locker;
+      database = new JdbcTemplate(source);
+      transaction = new TransactionTemplate(new JdbcTransactionManager(source));
+    }
+
+    @Scheduled(cron = "*/5 * * * * *")
+    void onSchedule() throws InterruptedException {
+      try {
+        System.out.println(Instant.now().getEpochSecond() + " " + run());
+      } catch (LockerClosedException expected) {
+        // The application is stopping.
+      }
+    }
+
+    Outcome run() throws InterruptedException {
+      // The work would join that transaction, which could roll back after the run is marked.
+      if (TransactionSynchronizationManager.isActualTransactionActive()) {
+        throw new IllegalStateException("call the job outside a transaction");
+      }
+      return locker.oncePer(NAME, PERIOD, WAIT, OPTIONS, held -> {
+        transaction.executeWithoutResult(_ -> {
+          database.queryForList("SELECT coordd_fence(?, ?)", NAME, held.token());
+          database.update("INSERT INTO reports (token) VALUES (?)", held.token());
+        });
+        held.done(); // The commit has succeeded, so the run is marked even after a loss.
+      });
+    }
+  }
+
+  @Bean
+  Locker locker() {
+    return new Locker();
+  }
+
+  @Bean
+  Job job(Locker locker) {
+    return new Job(locker, new DriverManagerDataSource(System.getenv("JDBC_URL")));
+  }
+
+  /** Each job needs a thread, or one that waits would make the calls of the others late. */
+  @Bean
+  ThreadPoolTaskScheduler taskScheduler() {
+    var scheduler = new ThreadPoolTaskScheduler();
+    scheduler.setPoolSize(4);
+    return scheduler;
+  }
+
+  /** Ends the waits before Spring waits for its scheduler. Running work keeps its lock. */
+  @Bean
+  ApplicationListener<ContextClosedEvent> closeLocker(Locker locker) {
+    return _ -> locker.close();
+  }
+
+  public static void main(String[] args) {
+    new AnnotationConfigApplicationContext(SpringReport.class).registerShutdownHook();
+  }
+}
