@@ -9,7 +9,13 @@ import io.github.coordd.LockOptions;
 import io.github.coordd.Locker;
 import io.github.coordd.LockerClosedException;
 import io.github.coordd.MisconfiguredException;
+import io.github.coordd.NotOwnerException;
+import io.github.coordd.ParkedException;
+import io.github.coordd.Partition;
+import io.github.coordd.Pool;
+import io.github.coordd.Route;
 import io.github.coordd.UnavailableException;
+import io.github.coordd.WorkerOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -21,6 +27,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -38,6 +45,7 @@ final class Worker {
           UnavailableException.class, "unavailable",
           MisconfiguredException.class, "misconfigured",
           LockerClosedException.class, "closed",
+          ParkedException.class, "parked",
           IllegalArgumentException.class, "argument",
           IllegalStateException.class, "argument",
           InterruptedException.class, "cancelled",
@@ -46,6 +54,8 @@ final class Worker {
   private static final Map<String, Locker> LOCKERS = new ConcurrentHashMap<>();
   private static final Map<String, Held> HOLDS = new ConcurrentHashMap<>();
   private static final Map<String, CompletableFuture<Command>> ORDERS = new ConcurrentHashMap<>();
+  private static final Map<String, String> HEALTH = new ConcurrentHashMap<>();
+  private static final Map<List<Object>, Route> ROUTES = new ConcurrentHashMap<>();
 
   private Worker() {}
 
@@ -98,6 +108,10 @@ final class Worker {
       return number(key) == -1 ? FOREVER : duration(key);
     }
 
+    Pool pool() {
+      return locker().pool(get("pool"), (int) number("partitions"));
+    }
+
     Locker locker() {
       return LOCKERS.get(get("locker"));
     }
@@ -119,7 +133,15 @@ final class Worker {
     String id = command.id();
     switch (command.get("op")) {
       case "locker" -> command.emit("made", outcome(() -> LOCKERS.put(id, locker(command))));
-      case "hold" -> start(command);
+      case "hold" -> start(command, () -> hold(command));
+      case "pool_run" -> start(command, () -> run(command));
+      case "pool_serve" -> start(command, () -> serve(command));
+      case "pool_owner" -> background(command, "route", () -> owner(command));
+      case "pool_partition" -> command.emit("partition", answer(() -> partition(command)));
+      case "pool_health" -> {
+        HEALTH.put(command.get("run"), command.get("is"));
+        command.emit("health_set", "");
+      }
       case "check" ->
           command.emit(
               "checked", outcome(() -> HOLDS.get(id).check(command.duration("margin_ms"))));
@@ -158,6 +180,8 @@ final class Worker {
   private static String answer(Question question) {
     try {
       return "kind=ok" + question.ask();
+    } catch (NotOwnerException error) {
+      return "kind=not_owner" + error.route().map(Worker::describe).orElse("");
     } catch (InterruptedException | WorkException | RuntimeException error) {
       String holder = error instanceof LockBusyException busy ? busy.holder().orElse("") : "";
       boolean loss =
@@ -216,10 +240,14 @@ final class Worker {
 
   private static void control(Command command) {
     var fake = (FakeLocker) command.locker();
+    int partition = (int) command.number("partition");
     switch (command.get("do")) {
       case "take" -> fake.take(command.get("name"));
       case "release" -> fake.release(command.get("name"));
       case "lose" -> fake.lose(command.get("name"));
+      case "assign" -> fake.assign(command.get("pool"), partition);
+      case "revoke" -> fake.revoke(command.get("pool"), partition);
+      case "lose_partition" -> fake.losePartition(command.get("pool"), partition);
       default -> fake.setAvailable(command.get("do").equals("up"));
     }
   }
@@ -243,9 +271,9 @@ final class Worker {
     return thread;
   }
 
-  private static void start(Command command) {
+  private static void start(Command command, Question question) {
     ORDERS.put(command.id(), new CompletableFuture<>());
-    Thread thread = background(command, "left", () -> hold(command));
+    Thread thread = background(command, "left", question);
     if (command.has("cancel_after_us")) {
       long delay = command.number("cancel_after_us");
       CompletableFuture.delayedExecutor(delay, TimeUnit.MICROSECONDS, Runnable::run)
@@ -305,6 +333,10 @@ final class Worker {
     HOLDS.put(command.id(), held);
     command.emit(
         "entered", "token=" + held.token() + "&names=" + encode(String.join("\n", held.names())));
+    stay(command);
+  }
+
+  private static void stay(Command command) throws InterruptedException, WorkException {
     if (command.has("work_ms")) {
       Thread.sleep(command.number("work_ms"));
       return;
@@ -318,11 +350,90 @@ final class Worker {
 
   private static void watch(Command command, Held held) throws InterruptedException {
     command.emit("watching", "");
+    command.emit("watched", "safe_us=" + lastSuccess(held::check));
+  }
+
+  /** Repeats a check until it fails, and returns when its last success began. */
+  private static long lastSuccess(Call check) throws InterruptedException {
     long safe = 0;
-    for (long began = nowMicros(); "kind=ok".equals(outcome(held::check)); began = nowMicros()) {
+    for (long began = nowMicros(); "kind=ok".equals(outcome(check)); began = nowMicros()) {
       safe = began;
       Thread.sleep(1);
     }
-    command.emit("watched", "safe_us=" + safe);
+    return safe;
+  }
+
+  private static String run(Command command) throws InterruptedException {
+    var options = WorkerOptions.of(command.get("worker"));
+    if (command.has("address")) {
+      options = options.withAddress(command.get("address"));
+    }
+    if (command.has("ttl_ms")) {
+      options = options.withTtl(command.duration("ttl_ms"));
+    }
+    if (command.has("health")) {
+      HEALTH.putIfAbsent(command.id(), command.get("health"));
+      options = options.withHealthy(() -> isHealthy(command));
+    }
+    if (command.has("no_work")) {
+      command.pool().run(options);
+    } else {
+      Map<Integer, Integer> calls = new ConcurrentHashMap<>();
+      command.pool().run(options,
+          part -> runPartition(command, part, calls.merge(part.number(), 1, Integer::sum)));
+    }
+    return "";
+  }
+
+  private static boolean isHealthy(Command command) throws InterruptedException {
+    while (HEALTH.get(command.id()).equals("hang")) {
+      Thread.sleep(10);
+    }
+    return HEALTH.get(command.id()).equals("ok");
+  }
+
+  private static void runPartition(Command command, Partition part, int call)
+      throws InterruptedException, WorkException {
+    String which = "partition=" + part.number() + "&token=" + part.token();
+    command.emit("started", which + "&name=" + encode(part.name()));
+    if (call <= command.number("fail_times")) {
+      throw new WorkException();
+    } else if (command.has("watch")) {
+      command.emit("stopped", which + "&checked_us=" + lastSuccess(part::check));
+    } else if (!command.has("returns")) {
+      part.waitMoving(FOREVER);
+      command.emit("moving", which + "&lost=" + ("kind=ok".equals(outcome(part::check)) ? 0 : 1));
+      Thread.sleep(command.number("stop_ms"));
+      command.emit("stopped", which);
+    }
+  }
+
+  private static String serve(Command command) throws InterruptedException, WorkException {
+    try (Partition part = command.pool().serve(command.get("key"))) {
+      command.emit("entered", "partition=" + part.number() + "&token=" + part.token());
+      stay(command);
+    }
+    return "";
+  }
+
+  private static String owner(Command command) throws InterruptedException {
+    Pool pool = command.pool();
+    String key = command.get("key");
+    Duration wait = command.has("wait_ms") ? command.timeout("wait_ms") : Duration.ofSeconds(5);
+    Route route = command.has("newer")
+        ? pool.owner(key, ROUTES.get(List.of(pool, key)), wait) : pool.owner(key);
+    ROUTES.put(List.of(pool, key), route);
+    return describe(route);
+  }
+
+  private static String describe(Route route) {
+    return "&partition=" + route.partition() + "&worker=" + encode(route.worker())
+        + "&address=" + encode(route.address()) + "&token=" + route.token();
+  }
+
+  private static String partition(Command command) {
+    return "&partition=" + (command.has("hex")
+        ? command.pool().partition(HexFormat.of().parseHex(command.get("hex")))
+        : command.pool().partition(command.get("key")));
   }
 }

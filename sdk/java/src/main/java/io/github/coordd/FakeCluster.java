@@ -64,6 +64,7 @@ final class FakeCluster implements Connector {
   private final Engine engine;
   private final Loop.Timer timer;
   private final FakeJobs jobs = new FakeJobs();
+  private final Map<String, FakePool> pools = new HashMap<>();
   private final Map<String, Entry> entries = new LinkedHashMap<>();
 
   /** The holders and the waiters of each name that is in use, in the order of their arrival. */
@@ -128,6 +129,10 @@ final class FakeCluster implements Connector {
     });
   }
 
+  FakePool pool(String name) {
+    return pools.computeIfAbsent(name, _ -> new FakePool(name, () -> ++lastToken));
+  }
+
   void setAvailable(boolean available) {
     isAvailable = available;
     engine.retryNow();
@@ -149,6 +154,7 @@ final class FakeCluster implements Connector {
         entry.subscriber.push(List.of("refused", entry.names.getFirst(), entry.id, error.text()));
       }
     }
+    pools.values().forEach(pool -> pool.advance(entries::containsKey));
     boolean hasWaiters = false;
     long next = Loop.NEVER;
     for (Entry entry : entries.values()) {
@@ -186,6 +192,8 @@ final class FakeCluster implements Connector {
       }
       case "LOCK.AWAIT" -> state(entry);
       case "LOCK.INFO" -> info(command.get(1).toString());
+      case "POOL.JOIN", "POOL.SYNC", "POOL.WATCH", "POOL.TABLE" ->
+          pool(command.get(1).toString()).execute(command, link::push);
       case "JOB.DONE" -> {
         Map<Object, Object> options = options(command, 3);
         jobs.mark(FakeJobs.Run.of(command.get(1), options, now), now);

@@ -65,6 +65,47 @@ public final class FakeLocker extends Locker {
     control(() -> cluster.lose(name));
   }
 
+  @Override
+  public Pool pool(String name, int partitions) {
+    Pool pool = super.pool(name, partitions);
+    engine.loop.post(() -> cluster.pool(name).partitions = partitions);
+    return pool;
+  }
+
+  /**
+   * Gives a partition to the worker of {@link Pool#run}, now or when it joins. The worker owns no
+   * others.
+   *
+   * @param pool the name of the pool
+   * @param partition the number of the partition
+   * @throws IllegalArgumentException if the pool has no such partition
+   */
+  public void assign(String pool, int partition) {
+    control(() -> cluster.pool(pool).assign(partition));
+  }
+
+  /**
+   * Tells the worker to hand a partition over, which it does when its work has returned.
+   *
+   * @param pool the name of the pool
+   * @param partition the number of the partition
+   * @throws IllegalStateException if the partition is not assigned
+   */
+  public void revoke(String pool, int partition) {
+    control(() -> cluster.pool(pool).revoke(partition));
+  }
+
+  /**
+   * Makes the worker lose a partition at once, without a hand-over.
+   *
+   * @param pool the name of the pool
+   * @param partition the number of the partition
+   * @throws IllegalStateException if the partition is neither assigned nor being handed over
+   */
+  public void losePartition(String pool, int partition) {
+    control(() -> cluster.pool(pool).lose(partition));
+  }
+
   /**
    * Begins or ends an outage. During one, new calls fail at once with an
    * {@link UnavailableException}, no wait is granted, and holds are lost at their deadline.
@@ -87,6 +128,9 @@ public final class FakeLocker extends Locker {
     });
     if (refusal.join() != null) {
       throw (RuntimeException) refusal.join().fillInStackTrace();
+    }
+    for (int turn = 0; turn < 2; turn++) { // A worker answers a push with a request.
+      CompletableFuture.runAsync(() -> {}, engine.loop::post).join();
     }
   }
 }

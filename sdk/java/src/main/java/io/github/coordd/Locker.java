@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
@@ -29,6 +30,7 @@ import java.util.function.Consumer;
 public sealed class Locker implements AutoCloseable permits FakeLocker {
   final Engine engine;
   private final Spares spares;
+  private final Map<String, Pool> pools = new ConcurrentHashMap<>();
 
   /**
    * Uses the variables {@code COORDD_ENDPOINTS}, {@code COORDD_USER}, {@code COORDD_PASSWORD},
@@ -417,10 +419,28 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   /**
+   * Returns a worker pool, which is the same object for the same name. It sends no request.
+   *
+   * @param name the name of the pool, of 1 to 4,096 bytes in UTF-8
+   * @param partitions the number of partitions, from 1 to 65,536. All users must give the same.
+   * @return the pool
+   * @throws IllegalArgumentException if an argument is out of range, or an earlier call has given
+   *     another number
+   */
+  public Pool pool(String name, int partitions) {
+    Arguments.checkName("name", name);
+    Arguments.require(partitions >= 1 && partitions <= 65_536, "partitions must be 1 to 65536");
+    Pool pool = pools.computeIfAbsent(name, _ -> new Pool(engine, name, partitions));
+    Arguments.require(pool.partitions == partitions, "an earlier call has given other partitions");
+    return pool;
+  }
+
+  /**
    * Ends all waits, and refuses new calls, with a {@link LockerClosedException}. It waits up to 2 s
    * until the cluster has removed the waits, even if the thread is interrupted. Each {@link Held}
-   * keeps its lock until it is closed itself, and the connections end with the last one. The call
-   * may be repeated.
+   * keeps its lock until it is closed itself, and the connections end with the last one. Workers of
+   * pools hand their partitions over, which may take longer: {@link Pool#run} returns at its end.
+   * The call may be repeated.
    */
   @Override
   public void close() {

@@ -4,8 +4,10 @@ import io.github.coordd.Resp.Push;
 import io.github.coordd.Resp.ReplyError;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.SequencedMap;
 
@@ -64,6 +66,10 @@ final class Pipeline implements Connector.Client {
   private final Clock clock;
   private final Loop.Timer timer;
   private final SequencedMap<String, Subscriber> subscribers = new LinkedHashMap<>();
+
+  /** These subscribers find a silent node with requests of their own, and need no probe. */
+  private final Map<String, Subscriber> watchers = new HashMap<>();
+
   private final Backlog backlog = new Backlog();
   private final Queue<Sent> batch = new ArrayDeque<>();
   private final long[] batchDurations = new long[3];
@@ -120,6 +126,14 @@ final class Pipeline implements Connector.Client {
     subscribers.remove(subject);
   }
 
+  void watch(String subject, Subscriber watcher) {
+    watchers.put(subject, watcher);
+  }
+
+  void unwatch(String subject) {
+    watchers.remove(subject);
+  }
+
   int subscriptions() {
     return subscribers.size();
   }
@@ -158,7 +172,8 @@ final class Pipeline implements Connector.Client {
 
   @Override
   public boolean isNeeded() {
-    return renews ? owner.needsRenewals() : backlog.size() + subscribers.size() > 0;
+    return renews
+        ? owner.needsRenewals() : backlog.size() + subscribers.size() + watchers.size() > 0;
   }
 
   @Override
@@ -206,7 +221,8 @@ final class Pipeline implements Connector.Client {
 
   @Override
   public void onPush(Push push) {
-    Subscriber subscriber = subscribers.get(Replies.subjectOf(push));
+    String subject = Replies.subjectOf(push);
+    Subscriber subscriber = subscribers.getOrDefault(subject, watchers.get(subject));
     if (subscriber != null) {
       subscriber.onPush(push);
     }
@@ -311,6 +327,7 @@ final class Pipeline implements Connector.Client {
       sent.request.repeat(sent.command);
     }
     subscribers.values().forEach(Subscriber::resubscribe);
+    watchers.values().forEach(Subscriber::resubscribe);
     if (leavesNode && failed != null) {
       failed.avoidNode(error);
     }

@@ -36,6 +36,17 @@ final class Replies {
     return reply instanceof Map<?, ?> map && map.get(field) instanceof Long number ? number : null;
   }
 
+  /** Returns a field of a map, or 0. */
+  static long number(Object reply, String field) {
+    return Objects.requireNonNullElse(integer(reply, field), 0L);
+  }
+
+  /** Returns a field of a map, or an empty list. */
+  static List<?> list(Object reply, String field) {
+    return reply instanceof Map<?, ?> map && map.get(field) instanceof List<?> list
+        ? list : List.of();
+  }
+
   static boolean hasLease(Object reply) {
     return integer(reply, "now_ms") != null && integer(reply, "deadline_ms") != null;
   }
@@ -44,9 +55,11 @@ final class Replies {
     return hasLease(reply) && text(reply, "session") != null && text(reply, "secret") != null;
   }
 
-  /** Returns what a push is about, which is the ID of a waiter, or null. */
+  /** Returns what a push is about: a waiter's ID, or its kind and its pool, or null. */
   static String subjectOf(Push push) {
-    return push.items().size() == 4 && push.items().get(2) instanceof String id ? id : null;
+    List<Object> items = push.items();
+    return items.size() == 3 ? items.get(0) + " " + items.get(1)
+        : items.size() == 4 && items.get(2) instanceof String id ? id : null;
   }
 
   /** Returns the first word of an error, or "" for any other reply. */
@@ -71,6 +84,18 @@ final class Replies {
         : isFromOldNode(error) ? "; upgrade the nodes first" : ""));
   }
 
+  static MisconfiguredException otherPartitions(Object reply, String label, int partitions) {
+    return new MisconfiguredException(
+        label + " has " + number(reply, "partitions") + " partitions, not " + partitions);
+  }
+
+  /** Returns the value with which to repeat a command after CONFLICT, or null. */
+  static String current(Object reply) {
+    String text = asError(reply).text();
+    return code(reply).equals("CONFLICT")
+        ? rawDetail(text.substring(text.lastIndexOf(" {") + 1), "current") : null;
+  }
+
   /** Returns the first holder in a reply to LOCK.INFO whose hold has not ended. */
   static Optional<Holder> holder(Object info) {
     if (!"held".equals(text(info, "state"))) {
@@ -81,7 +106,7 @@ final class Replies {
         ? list : List.of(info);
     return holders.stream().filter(one -> textOrEmpty(one, "kept").isEmpty()).findFirst()
         .map(one -> new Holder(textOrEmpty(one, "client"),
-            Objects.requireNonNullElse(integer(one, "token"), 0L), textOrEmpty(one, "meta")));
+            number(one, "token"), textOrEmpty(one, "meta")));
   }
 
   private static String textOrEmpty(Object reply, String field) {

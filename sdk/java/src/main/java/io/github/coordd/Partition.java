@@ -1,0 +1,113 @@
+package io.github.coordd;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * A partition that this process owns, for a function of {@link Pool#run} or a block of
+ * {@link Pool#serve(String)}. Any thread may use it.
+ *
+ * <p>Neither a move nor a loss interrupts the work. Call {@link #waitMoving} or {@link #check}
+ * between its steps, and protect writes with the {@link #name} and the {@link #token}.
+ */
+public final class Partition implements AutoCloseable {
+  private final Ownership ownership;
+  private final boolean isBlock;
+  private final AtomicBoolean isClosed = new AtomicBoolean();
+
+  Partition(Ownership ownership, boolean isBlock) {
+    this.ownership = ownership;
+    this.isBlock = isBlock;
+  }
+
+  /**
+   * Returns the number of the partition.
+   *
+   * @return a number from 0 that is below the pool's number of partitions
+   */
+  public int number() {
+    return ownership.number;
+  }
+
+  /**
+   * Returns the name of the partition's fence.
+   *
+   * @return the pool's name and the number, such as {@code outbox/17}
+   */
+  public String name() {
+    return ownership.name;
+  }
+
+  /**
+   * Returns the fencing token.
+   *
+   * @return a number that is higher for each new owner of the partition
+   */
+  public long token() {
+    return ownership.token;
+  }
+
+  /**
+   * Checks that the partition is safe now. One that must move is safe until its work has returned.
+   *
+   * @throws LockLostException if the partition was lost, or its block has been closed
+   */
+  public void check() {
+    check(Duration.ZERO);
+  }
+
+  /**
+   * Checks that the partition is safe for some more time, as {@link Held#check(Duration)} does.
+   *
+   * @param margin how long the next step of the work can take
+   * @throws LockLostException as in {@link #check()}, or if it may be lost within the margin
+   * @throws IllegalArgumentException if the margin is negative
+   */
+  public void check(Duration margin) {
+    ownership.check(Clock.toMillis("margin", margin));
+    if (isClosed.get()) {
+      throw new LockLostException("the block of '" + name() + "' has been closed");
+    }
+  }
+
+  /**
+   * Waits until the partition must move or is lost. The work should then return promptly.
+   *
+   * @param timeout from zero to {@code ChronoUnit.FOREVER.getDuration()}
+   * @return true if the partition must move or is lost, and false at the timeout
+   * @throws InterruptedException if the thread is interrupted
+   * @throws IllegalArgumentException if the timeout is negative
+   */
+  public boolean waitMoving(Duration timeout) throws InterruptedException {
+    return ownership.waitMoving(Clock.toMillis("timeout", timeout));
+  }
+
+  /**
+   * Ends a block of {@code serve}, so that the partition can move. It sends no request. Further
+   * calls do nothing, and neither does a call by a function of {@code run}.
+   *
+   * @throws LockLostException if the partition was lost before this call
+   */
+  @Override
+  public void close() {
+    if (isBlock && !isClosed.getAndSet(true)) {
+      try {
+        ownership.check(0);
+      } finally {
+        ownership.exit();
+      }
+    }
+  }
+
+  /** The function of {@link Pool#run(WorkerOptions, Partition.Work)}. */
+  @FunctionalInterface
+  public interface Work {
+    /**
+     * Works on a partition until {@link Partition#waitMoving} returns true.
+     *
+     * @param part the partition, which is released after this call has returned
+     * @throws Exception if the work fails. That is logged, and the call is repeated after a pause.
+     */
+    void run(Partition part) throws Exception;
+  }
+}
