@@ -5,7 +5,7 @@
   <artifactId>coordd</artifactId>
   <version>0.14.0</version>
   <name>coordd</name>
-  <description>Locks and semaphores with fencing tokens, from a coordd cluster.</description>
+  <description>Locks, scheduled jobs and worker pools, from a coordd cluster.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

@@ -84,6 +84,21 @@ var mistakes = []mistake{
 		"java", "TestMaxHoldCountsFromTheRequest", "a check beyond the deadline gave ok",
 	},
 	{
+		"java lets a partition outlast its deadline", javaSources + "Session.java",
+		"sentAt + leaseMs * 9 / 11", "sentAt + 500 + leaseMs * 9 / 11",
+		"java", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", "after the deadline",
+	},
+	{
+		"java releases a partition before its work has returned", javaSources + "Ownership.java",
+		"count | STOPPING) == 0;", "count | STOPPING) >= 0;",
+		"java", "TestPartitionIsReleasedAfterItsFunction/move", "before its function returned",
+	},
+	{
+		"java applies changes of the table after a gap", javaSources + "Table.java",
+		"!isSamePool || from > version", "!isSamePool",
+		"java", "TestTableWithAGapIsNotApplied", "the table has missed a change",
+	},
+	{
 		"python raises a loss after done", "python/src/coordd/_block.py",
 		"None if self.is_done else loss", "loss",
 		"python", "TestBehaviour/done", "leaving the block gave lost",

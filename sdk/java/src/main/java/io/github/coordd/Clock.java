@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /**
@@ -39,25 +40,31 @@ final class Clock {
     long start = System.nanoTime();
     LongSupplier monotonic = () -> (System.nanoTime() - start) / 1_000_000;
     try {
-      var spare = new RandomAccessFile(uptimePath, "r");
-      if (readUptime(uptimePath, spare) != 0) {
-        return new Clock(monotonic, () -> readUptime(uptimePath, spare), false);
+      var shared = new RandomAccessFile(uptimePath, "r"); // An interrupt would close a FileChannel.
+      var lock = new ReentrantLock();
+      if (readUptime(shared) != 0) {
+        return new Clock(monotonic, () -> readUptime(uptimePath, shared, lock), false);
       }
-      spare.close();
+      shared.close();
     } catch (IOException _) {
       // This system is not Linux.
     }
     return new Clock(monotonic, System::currentTimeMillis, true);
   }
 
-  /** Threads do not share a file, unless the process has run out of file descriptors. */
-  private static long readUptime(String path, RandomAccessFile spare) {
-    try (var file = new RandomAccessFile(path, "r")) { // An interrupt would close a FileChannel.
-      return readUptime(file);
-    } catch (IOException e) {
-      synchronized (spare) {
-        return readUptime(spare);
+  /** No thread waits for the shared file, unless the process has run out of file descriptors. */
+  private static long readUptime(String path, RandomAccessFile shared, ReentrantLock lock) {
+    if (!lock.tryLock()) {
+      try (var file = new RandomAccessFile(path, "r")) {
+        return readUptime(file);
+      } catch (IOException _) {
+        lock.lock();
       }
+    }
+    try {
+      return readUptime(shared);
+    } finally {
+      lock.unlock();
     }
   }
 
