@@ -18,6 +18,7 @@ import java.util.Set;
 final class FakeCluster implements Connector {
   private static final String EXCLUSIVE = "exclusive";
   private static final String SHARED = "shared";
+  private static final String DONE = "DONE the run has succeeded";
   private static final Set<String> FLAGS = Set.of("SHARED", "ASYNC", "CLOSE");
 
   /** A session, and its place in a queue or its hold. */
@@ -149,9 +150,9 @@ final class FakeCluster implements Connector {
     now = engine.clock.now();
     entries.values().stream().filter(one -> one.freeAt() <= now).toList().forEach(this::remove);
     for (Entry entry : List.copyOf(entries.values())) {
-      if (entry.token == 0 && isAvailable && refusalOfRun(entry.run) instanceof ReplyError error) {
+      if (entry.token == 0 && entry.run != null && jobs.isDone(entry.run, now)) {
         remove(entry);
-        entry.subscriber.push(List.of("refused", entry.names.getFirst(), entry.id, error.text()));
+        entry.subscriber.push(List.of("refused", entry.names.getFirst(), entry.id, DONE));
       }
     }
     pools.values().forEach(pool -> pool.advance(entries::containsKey));
@@ -263,8 +264,10 @@ final class FakeCluster implements Connector {
         return new ReplyError("CONFLICT '" + name + "' is in use with another mode or limit");
       }
     }
-    if (refusalOfRun(entry.run) instanceof ReplyError error) {
-      return error;
+    if (entry.run != null && jobs.isDone(entry.run, now)) {
+      return new ReplyError(DONE);
+    } else if (entry.run != null && entry.run.isTooOld(now)) {
+      return new ReplyError("ERR the call is older than keep plus half its period");
     } else if (waits || isNext(entry)) {
       return null;
     }
@@ -273,14 +276,6 @@ final class FakeCluster implements Connector {
             .formatted(holder.id, holder.client.replaceAll("[\"\\\\]", "\\\\$0")))
         .orElse("");
     return new ReplyError("HELD the lock is taken {\"name\":\"\"" + details + "}");
-  }
-
-  private ReplyError refusalOfRun(FakeJobs.Run run) {
-    if (run != null && jobs.isDone(run, now)) {
-      return new ReplyError("DONE the run has succeeded");
-    }
-    return run != null && run.isTooOld(now)
-        ? new ReplyError("ERR the call is older than keep plus half its period") : null;
   }
 
   /** Reports whether all who came earlier have been granted, and leave room for this entry. */
