@@ -123,11 +123,14 @@ class FakeNode(socketserver.ThreadingTCPServer):
             case ["SESSION.CLOSE", session, _]:
                 self.sessions.pop(session, None)
                 return b"+OK\r\n"
+            case ["JOB.DONE", *_, "SESSION", session, _, _, _, "CLOSE"]:
+                self.sessions.pop(session, None)
+                return b"+OK\r\n"
             case ["LOCK.INFO", *_]:
                 return encode(info("free"))
             case ["LOCK.ACQUIRE", _, _, waiter, *_] | ["LOCK.AWAIT", _, waiter, *_] if self.queues:
                 return encode_map(queued=1, waiter=waiter)
-        return encode_map(token=TOKEN, waiter="9-0", now_ms=0, deadline_ms=10**9)
+        return encode_map(token=TOKEN, waiter="9-0", now_ms=0, deadline_ms=10**9, began_ms=77)
 
 
 class _Handler(socketserver.StreamRequestHandler):

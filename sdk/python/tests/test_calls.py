@@ -1,6 +1,5 @@
-"""Several names, max_hold, holder, close and the marks of once, as a node sees them."""
+"""Several names, max_hold, holder and close, as a node sees them."""
 
-import asyncio
 import enum
 import gc
 import math
@@ -11,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from conftest import GRANTED, QUEUED, TOKEN, FakeNode, Suspend, encode, encode_map, eventually, info
 
-import coordd.asyncio
 from coordd import (
     Event,
     Holder,
@@ -20,7 +18,6 @@ from coordd import (
     LockerClosed,
     LockLost,
     Misconfigured,
-    Outcome,
     Unavailable,
 )
 
@@ -42,7 +39,7 @@ def test_member_of_an_enum_is_sent_as_its_value(node: FakeNode) -> None:
         JOB = "job"
 
     Locker(node.address).once(Name.JOB, Name.JOB, lambda _: None)
-    assert [request[1] for request in node.received("LOCK.ACQUIRE")] == ["job", "job#once:job"]
+    assert node.received("LOCK.ACQUIRE")[0][1:4] == ["job", "TICK", "job"]
 
 
 def test_refusal_names_the_permission_and_few_names(node: FakeNode) -> None:
@@ -53,8 +50,8 @@ def test_refusal_names_the_permission_and_few_names(node: FakeNode) -> None:
         locker.lock(map(str, range(1000)), wait=0),
     ):
         pytest.fail("the block was entered")
-    with pytest.raises(Misconfigured, match=r"job#once:1.*lock\.info"):
-        locker.once("job", 1, pytest.fail)
+    with pytest.raises(Misconfigured, match=r"job.*lock\.info"):
+        locker.holder("job")
 
 
 @pytest.mark.parametrize(("seconds", "is_lost"), [(2400, False), (2455, True)])
@@ -234,46 +231,4 @@ def test_locker_that_is_closed_first_never_connects(node: FakeNode) -> None:
     locker.close()
     with pytest.raises(LockerClosed), locker.lock("a", wait=30):
         pytest.fail("the block was entered")
-    assert not node.requests
-
-
-def test_mark_is_repeated_under_the_lock_of_a_cancelled_task(node: FakeNode) -> None:
-    node.script["LOCK.ACQUIRE"] = [GRANTED, QUOTA, QUOTA, GRANTED]
-
-    async def work(_: coordd.Held) -> None:
-        asyncio.current_task().cancel()
-
-    with pytest.raises(asyncio.CancelledError):
-        asyncio.run(coordd.asyncio.Locker(node.address).once("job", 5, work, keep=60))
-    eventually(lambda: not node.sessions)
-    marks = node.received("LOCK.ACQUIRE")[1:]
-    assert [mark[1:4] for mark in marks] == [["job#once:5", "ATLEAST", "60000"]] * 3
-    assert node.requests.index(marks[-1]) < node.requests.index(["SESSION.CLOSE", "1-0", "s"])
-
-
-def test_finished_work_without_a_mark_has_still_run(
-    node: FakeNode, caplog: pytest.LogCaptureFixture
-) -> None:
-    node.script["LOCK.ACQUIRE"] = [GRANTED, QUOTA]
-    assert Locker(node.address).once("job", 1, coordd.Held.done, ttl=1) is Outcome.RAN
-    eventually(lambda: "may run again" in caplog.text)
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        {"tick": ""},
-        {"tick": "a#once:b"},
-        {"tick": "x" * 4088},
-        {"tick": 1.5},
-        {"tick": True},
-        {"name": ["a", "b"]},
-        {"keep": 0.49},
-        {"keep": 86_401},
-        {"work": None},
-    ],
-)
-def test_invalid_arguments_of_once(node: FakeNode, arguments: dict[str, object]) -> None:
-    with pytest.raises((TypeError, ValueError)):
-        Locker(node.address).once(**{"name": "job", "tick": 1, "work": id, **arguments})
     assert not node.requests

@@ -156,7 +156,7 @@ def test_unexpected_error_reaches_the_caller_and_costs_no_lock(
     locker = Locker(node.address)
     with locker.lock("held", wait=30, ttl=9) as held:
         with monkeypatch.context() as patch, pytest.raises(CoorddError) as raised:
-            patch.setattr(owner, name, lambda *_: 1 / 0)
+            patch.setattr(owner, name, lambda *_, **__: 1 / 0)
             cycle(locker)
         assert type(raised.value) is CoorddError
         assert isinstance(raised.value.__cause__, ZeroDivisionError)

@@ -111,18 +111,14 @@ def test_failed_acquire_and_lost_block_leave_no_spare(node: FakeNode) -> None:
     assert open_sessions(node, locker) == []
 
 
-def test_mark_neither_takes_nor_leaves_a_spare(node: FakeNode) -> None:
+def test_jobs_use_spares_as_locks_do(node: FakeNode) -> None:
     locker = Locker(node.address)
     locker.once("job", 1, id)
-    eventually(lambda: not node.sessions)
-
-    def work(_: object) -> None:
-        assert cycle(node, locker) == "4-0"
-        assert open_sessions(node, locker) == ["3-0", "5-0"]
-
-    locker.once("job", 2, work)
-    assert node.received("LOCK.ACQUIRE")[-1][5] == "6-0"
-    eventually(lambda: open_sessions(node, locker) == ["5-0", "7-0"])
+    assert open_sessions(node, locker) == []
+    locker.once("job", 2, id)
+    eventually(lambda: open_sessions(node, locker) == ["3-0"])
+    locker.once("job", 3, id)
+    assert node.received("LOCK.ACQUIRE")[-1][5] == "3-0"
 
 
 def test_close_ends_spares_and_a_later_block_leaves_none(node: FakeNode) -> None:

@@ -12,7 +12,7 @@ coordd.asyncio has the same Locker for "async with", and coordd.testing has fake
 from ._errors import CoorddError, LockBusy, LockerClosed, LockLost, Misconfigured, Unavailable
 from ._events import Event
 from ._held import Held
-from ._once import Outcome
+from ._once import Outcome, Period
 from ._query import Holder
 from ._threads import Locker
 
@@ -27,5 +27,6 @@ __all__ = [
     "LockerClosed",
     "Misconfigured",
     "Outcome",
+    "Period",
     "Unavailable",
 ]

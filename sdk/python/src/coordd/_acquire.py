@@ -9,12 +9,13 @@ from ._backlog import ACQUIRES
 from ._block import Block
 from ._call import ANSWER_SECONDS, RELEASE_SECONDS, Call
 from ._claim import DAY, Claim
-from ._errors import CoorddError, Misconfigured, ReplyError, Unavailable, closed_error
+from ._errors import AlreadyDone, CoorddError, Misconfigured, ReplyError, Unavailable, closed_error
 from ._events import Event, Kind
 from ._loop import Timer
 from ._pipeline import TOO_MANY_CALLS
 from ._replies import (
     GRANT,
+    JOB_GRANT,
     LIMIT_CODES,
     LIMITED_GRANT,
     NODE_CODES,
@@ -58,12 +59,11 @@ class Subscription(enum.Enum):
 class Acquire(Call, Owner):
     """The caller's methods never block. wake is called at ENDED, and then by the block."""
 
-    needs_renewals = True
+    needs_renewals = delays_close = True
 
     def __init__(self, spares: Spares, claim: Claim, wake: Callable[[], None]) -> None:
         self._engine = engine = spares.engine
         self._spares, self.claim, self._wake = spares, claim, wake
-        self.delays_close = not claim.is_mark
         self.block: Block | None = None
         self._error: CoorddError | None = None
         self._state = State.OPENING
@@ -71,7 +71,8 @@ class Acquire(Call, Owner):
         self._pipeline = engine.acquires[0]
         self._command: Command | None = None  # whose reply is expected
         self._waiter, self._subscription = "", Subscription.NEEDS_ACQUIRE  # while WAITING
-        self._token = self._late_renewals = 0  # while GRANTED
+        self._grant: Reply = None  # while GRANTED
+        self._late_renewals = 0
         self._restarts = 0
         self._spare: Session | None = None  # that it has taken
         self._opens_spare = False  # at the end of the block
@@ -122,8 +123,7 @@ class Acquire(Call, Owner):
             self._close()
 
     def on_locker_closed(self) -> None:
-        if not self.claim.is_mark:
-            self.fail(closed_error())
+        self.fail(closed_error())
 
     def on_renewals_connected(self) -> None:
         self._try_to_enter()
@@ -184,6 +184,8 @@ class Acquire(Call, Owner):
         elif self._state in _ASKING and self._session:
             # Only the secret lets a new connection have the wait withdrawn if this process dies.
             command = (*claim.command, "SESSION", *self._session.credentials, "OWNER", "hold")
+            if claim.called_at is not None:
+                command = (*command, "AGE", int((_time.now() - claim.called_at) * 1000))
             # Without WAIT, the command leaves the queue and learns who holds the lock.
             if (left := self._wait_until - _time.now()) > 0:
                 wait_ms = math.ceil(min(left + ANSWER_SECONDS, DAY) * 1000)
@@ -199,7 +201,7 @@ class Acquire(Call, Owner):
         elif has_form(reply, PLACE):
             self._on_queued(reply["waiter"], is_subscribed=command[-1] == "ASYNC")
         else:
-            self._on_outcome(reply)
+            self._on_outcome(reply, ends_wait=command[0] == "LOCK.AWAIT")
         return True
 
     def repeat(self, command: Command) -> None:
@@ -210,7 +212,7 @@ class Acquire(Call, Owner):
         self._give_up(TOO_MANY_CALLS)
 
     def on_push(self, push: Push) -> None:
-        self._on_outcome(outcome_of(push))
+        self._on_outcome(outcome_of(push), ends_wait=True)
 
     def resubscribe(self) -> None:
         self._subscription = Subscription.NEEDS_ACQUIRE
@@ -219,7 +221,7 @@ class Acquire(Call, Owner):
     # The steps, in their order.
 
     def _start(self) -> None:
-        if self._engine.is_closed and not self.claim.is_mark:
+        if self._engine.is_closed:
             self.fail(closed_error())
             return
         self._engine.add(self)
@@ -227,9 +229,8 @@ class Acquire(Call, Owner):
             self._timer.set(self._wait_until)
         else:
             self._end_wait()
-        if not self.claim.is_mark:
-            self._spare = self._spares.take(self.claim.ttl)
-            self._opens_spare = bool(self._spare) or self._spares.follows_block(self.claim.ttl)
+        self._spare = self._spares.take(self.claim.ttl)
+        self._opens_spare = bool(self._spare) or self._spares.follows_block(self.claim.ttl)
         if self._spare:
             self._adopt(self._spare)
         else:
@@ -259,15 +260,22 @@ class Acquire(Call, Owner):
         if is_subscribed:
             self._subscription = Subscription.ACTIVE
 
-    def _on_outcome(self, outcome: Reply) -> None:
+    def _on_outcome(self, outcome: Reply, *, ends_wait: bool) -> None:
         session = self._session
         assert session
         if has_form(outcome, LIMITED_GRANT if self.claim.max_hold < math.inf else GRANT):
-            self._on_granted(session, outcome)
-            return
+            if not self.claim.run or has_form(outcome, JOB_GRANT):
+                self._on_granted(session, outcome)
+                return
+            if ends_wait:  # before the finalization, only an acquire checks whether the run is done
+                self._change(State.ACQUIRING)
+                return
         error, is_waiting = as_error(outcome), self._state is State.WAITING
         if error.code == "HELD":
             self.fail(busy_error(str(self.claim), str(error), self._engine.session_ids))
+        elif error.code == "DONE" and self.claim.run:
+            self._error = AlreadyDone()
+            self._close()
         elif error.code == "TIMEOUT" and is_waiting:
             self._change(State.ACQUIRING)
         elif error.code in ("NOSESSION", "CANCELLED", "NOTHELD"):
@@ -287,7 +295,7 @@ class Acquire(Call, Owner):
         if self.claim.max_hold < math.inf:
             session.limit(grant["until_ms"], self.claim.max_hold)
         self._change(State.GRANTED)
-        self._token, self._late_renewals = grant["token"], 0
+        self._grant, self._late_renewals = grant, 0
         self._try_to_enter()
 
     def _try_to_enter(self) -> None:
@@ -304,7 +312,7 @@ class Acquire(Call, Owner):
                 self._spares,
                 self.claim,
                 session,
-                self._token,
+                self._grant,
                 self._wake,
                 opens_spare=self._opens_spare,
             )
@@ -382,5 +390,5 @@ class Acquire(Call, Owner):
             self._submit()
 
     def _report(self, kind: Kind, error: CoorddError | None) -> None:
-        if self._engine.events and not self.claim.is_mark:
+        if self._engine.events:
             self._engine.events.add(Event(kind, self.claim.names, _time.now() - self._began, error))

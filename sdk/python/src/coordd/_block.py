@@ -8,6 +8,8 @@ from ._call import Call
 from ._claim import Claim
 from ._errors import LockLost
 from ._events import Event
+from ._job import Job
+from ._resp import Reply
 from ._session import Owner, Session
 from ._spares import Spares
 
@@ -26,21 +28,23 @@ class Block(Call, Owner):
         spares: Spares,
         claim: Claim,
         session: Session,
-        token: int,
+        grant: Reply,
         wake: Callable[[], None],
         *,
         opens_spare: bool,
     ) -> None:
         """Takes over the session."""
-        self.engine, self.spares, self.claim, self.token = spares.engine, spares, claim, token
+        self.engine, self.spares, self.claim = spares.engine, spares, claim
+        self.token: int = grant["token"]
+        self._began_ms = grant.get("began_ms")
         self._session, self._wake, self._opens_spare = session, wake, opens_spare
         self.state = State.RUNNING
         self.is_left = False  # the caller has called end
         self.is_done = False  # the result of the work is durable
-        self.watchers: set[Callable[[], None]] = set()  # are woken when is_over becomes true
+        self.needs_mark = False  # the run of its job is yet to be marked
+        self.watchers: set[Callable[[], None]] = set()  # are woken at is_over and at ENDED
         self._began = _time.now()
         self._is_reported = False
-        self._is_pinned = False
         self.engine.add(self)
         session.begin_work(self)
 
@@ -81,20 +85,13 @@ class Block(Call, Owner):
     def has_ended(self) -> bool:
         return self.state is State.ENDED or self.engine.is_inherited()
 
+    def delays_exit(self) -> bool:
+        return self.needs_mark
+
     # The other methods run on the engine's thread.
 
-    def pin(self) -> None:
-        """Keeps the lock until unpin, even if the caller leaves the block."""
-        self._is_pinned = True
-
-    def unpin(self) -> None:
-        self._is_pinned = False
-        if self.state is State.CLOSING:
-            self._release()
-
     def abandon(self) -> None:
-        for wake in self._wake, *self.watchers.copy():
-            wake()
+        self._wake_all()
 
     def on_lost(self) -> None:
         self._report_end()
@@ -103,19 +100,38 @@ class Block(Call, Owner):
     def on_closed(self, session: Session) -> None:
         self.state = State.ENDED
         self.engine.remove(self)
-        self._wake()
+        self._wake_all()
 
     def _close(self) -> None:
         if self.state is State.RUNNING:
             self.state = State.CLOSING
             self._report_end()
-            if not self._is_pinned:
-                self._release()
+            if self.needs_mark:
+                self._mark()
+            else:
+                self._session.close()
+            if not self._session.loss:
+                self.spares.on_block_ended(self.claim.ttl, opens_spare=self._opens_spare)
 
-    def _release(self) -> None:
-        self._session.close()
-        if not self.claim.is_mark and not self._session.loss:
-            self.spares.on_block_ended(self.claim.ttl, opens_spare=self._opens_spare)
+    def _mark(self) -> None:
+        """The session is still renewed, so that no other call starts the run before its mark."""
+        claim, session = self.claim, self._session
+        began = () if claim.called_at is None else ("BEGAN", self._began_ms)
+        hold = ("SESSION", *session.credentials, "OWNER", "hold", "CLOSE")
+        command = ("JOB.DONE", claim.names[0], self.token, *claim.run, *began, *hold)
+        Job(self.engine, command, claim.ttl, self._on_mark_ended)
+
+    def _on_mark_ended(self, is_marked: bool) -> None:
+        self.needs_mark = False
+        if is_marked:
+            self._session.on_closed_by_owner()
+        else:
+            self._session.close()
+            self._wake_all()
+
+    def _wake_all(self) -> None:
+        for wake in self._wake, *self.watchers.copy():
+            wake()
 
     def _report_end(self) -> None:
         if self._is_reported:
@@ -123,7 +139,7 @@ class Block(Call, Owner):
         self._is_reported = True
         if loss := self.loss() if self._session.loss else None:
             self.engine.warn(str(loss))
-        if self.engine.events and not self.claim.is_mark:
+        if self.engine.events:
             names, seconds = self.claim.names, _time.now() - self._began
             self.engine.events.add(Event("lost" if loss else "released", names, seconds, loss))
         for wake in self.watchers.copy():

@@ -22,7 +22,8 @@ class Claim:
     wait: float
     ttl: float
     max_hold: float  # math.inf without a limit
-    is_mark: bool = False  # the hook and Locker.close ignore it
+    run: Command = ()  # the options that name the run of a job
+    called_at: float | None = None  # when the call of a job with a period began
 
     def __str__(self) -> str:
         first = ", ".join(map(repr, self.names[:3]))
@@ -83,9 +84,11 @@ def check_name(name: str, what: str = "the name of a lock") -> str:
     return name
 
 
-def check_seconds(what: str, seconds: float) -> float:
-    if not _MIN_SECONDS <= seconds <= DAY:
-        raise ValueError(f"{what} must be from {_MIN_SECONDS} to {DAY} seconds")
+def check_seconds(
+    what: str, seconds: float, least: float = _MIN_SECONDS, most: float = DAY
+) -> float:
+    if not least <= seconds <= most:
+        raise ValueError(f"{what} must be from {least} to {most} seconds")
     return float(seconds)
 
 

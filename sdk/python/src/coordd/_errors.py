@@ -39,6 +39,10 @@ def closed_error() -> LockerClosed:
     return LockerClosed("the Locker is closed")
 
 
+class AlreadyDone(CoorddError):
+    """Ends the acquire of a job whose run is done. It never reaches the user."""
+
+
 class ReplyError(Exception):
     """An error reply of a node."""
 

@@ -10,6 +10,7 @@ from typing import cast
 from . import _time
 from ._engine import Engine
 from ._errors import NodeError, ReplyError
+from ._fake_runs import FakeRuns, mark_name
 from ._link import Client
 from ._loop import Timer
 from ._resp import Command, Push, Reply
@@ -61,6 +62,7 @@ class _Entry:
     def __init__(self, cluster: FakeCluster, id: str, client: str, ttl: float) -> None:
         self.id, self.client, self.ttl = id, client, ttl
         self.names: list[str] = []  # in whose lines it stands
+        self.job = ""  # its first name, also after a refusal
         self.mode, self.limit = "exclusive", 1.0
         self.link: _Link | None = None  # which gets the push
         self.options: dict[str, Reply] = {}
@@ -84,6 +86,7 @@ class FakeCluster:
         self.engine, self.is_available = engine, True
         self._sessions: dict[str, _Entry] = {}
         self._lines: dict[str, list[_Entry]] = {}  # the holders of a name, and then its waiters
+        self._runs = FakeRuns()
         self._ids = itertools.count(1)
         self.reconnect = Timer(engine.loop, engine.reconnect_now)
 
@@ -91,7 +94,7 @@ class FakeCluster:
         return _Link(self, client)
 
     def take(self, name: str) -> None:
-        if name in self._lines:
+        if name in self._lines or self._runs.is_marked(name):
             raise ValueError(f"the lock {name!r} is in use")
         entry = _Entry(self, "", "other", math.inf)
         entry.names, entry.token, self._lines[name] = [name], next(self._ids), [entry]
@@ -121,10 +124,9 @@ class FakeCluster:
     def answer(self, command: Command, link: _Link) -> Reply:
         # In an outage, closes are still answered, so that the end of a block does not delay a test.
         if not self.is_available and command[0] != "SESSION.CLOSE":
-            # A call fails at once at a limit, but a wait keeps its place. A renewal is repeated.
-            return ReplyError(
-                f"{'LOADING' if command[0] == 'SESSION.RENEW' else 'LIMIT'} {_OUTAGE}"
-            )
+            # A call fails at once at a limit, but a wait keeps its place. The others are repeated.
+            code = "LOADING" if command[0] in ("SESSION.RENEW", "JOB.DONE") else "LIMIT"
+            return ReplyError(f"{code} {_OUTAGE}")
         match cast(list[Reply], command):
             case ["SESSION.OPEN", _, ttl, _, client]:
                 id = str(next(self._ids))
@@ -134,6 +136,13 @@ class FakeCluster:
                 return self._renew(self._sessions[id])
             case ["SESSION.CLOSE", id, _] if id in self._sessions:
                 self._end_hold(self._sessions.pop(id))
+                return "OK"
+            case ["JOB.DONE", name, _, *options, "SESSION", id, _, "OWNER", _, "CLOSE"]:
+                self._runs.mark(name, dict(zip(options[::2], options[1::2], strict=True)))
+                for waiter in [e for e in self._lines.get(name, []) if not e.token]:
+                    self._end_refused_wait(waiter)
+                if id in self._sessions:
+                    self._end_hold(self._sessions.pop(id))
                 return "OK"
             case ["LOCK.INFO", name, *_]:
                 line = self._lines.get(name, [])
@@ -147,6 +156,8 @@ class FakeCluster:
             case ["LOCK.AWAIT", _, id, *_] if id in self._sessions:
                 entry = self._sessions[id]
                 entry.link = link
+                if not entry.names and (refusal := self._refusal(entry)):
+                    return refusal
                 return self._grant(entry) if entry.token else {"queued": 1, "waiter": id}
             case ["LOCK.ACQUIRE", name, "SHARED", *options]:
                 return self._acquire(link, [name], "shared", math.inf, options)
@@ -189,10 +200,15 @@ class FakeCluster:
         if any(name.startswith("coordd:") for name in names):
             return ReplyError("ERR names that begin with coordd: are reserved")
         if not entry.names:
+            if "AGE" in options:
+                options["BEGAN"] = _now_ms() - options["AGE"]
+            entry.job, entry.options = names[0], options
+            if refusal := self._refusal(entry):
+                return refusal
             for first in (self._lines[name][0] for name in names if name in self._lines):
                 if "semaphore" in (mode, first.mode) and (mode, limit) != (first.mode, first.limit):
                     return ReplyError("CONFLICT the name is in use with another mode or limit")
-            entry.names, entry.mode, entry.limit, entry.options = names, mode, limit, options
+            entry.names, entry.mode, entry.limit = names, mode, limit
             for name in names:
                 self._lines.setdefault(name, []).append(entry)
         if entry.token or not (name := self._blocked_name(entry)):
@@ -205,6 +221,19 @@ class FakeCluster:
             details |= {"session": holder.id, "client": holder.client}
         self._remove(entry)
         return ReplyError(f"HELD it is reserved {json.dumps(details)}")
+
+    def _refusal(self, entry: _Entry) -> ReplyError | None:
+        """Returns why the run of a job must not start."""
+        if "TICK" in entry.options and mark_name(entry.job, entry.options) in self._lines:
+            return ReplyError("DONE the run is marked by a lock")
+        return self._runs.refusal(entry.job, entry.options)
+
+    def _end_refused_wait(self, entry: _Entry) -> bool:
+        if refusal := self._refusal(entry):
+            self._leave_lines(entry)
+            assert entry.link
+            entry.link.push(Push(["refused", entry.job, entry.id, str(refusal)]))
+        return refusal is not None
 
     def _blocked_name(self, entry: _Entry) -> str:
         for name in entry.names:
@@ -224,15 +253,17 @@ class FakeCluster:
             entry.kept_until = now + entry.options.get("ATLEAST", 0)
             entry.until = now + entry.options.get("MAXHOLD", math.inf)
             entry.schedule()
-        return {"token": entry.token, "until_ms": entry.until}
+        began = entry.options.get("BEGAN", 0)
+        return {"token": entry.token, "until_ms": entry.until, "began_ms": began}
 
     def _grant_waiters(self, names: list[str]) -> None:
         for name in names if self.is_available else []:
             for entry in [e for e in self._lines.get(name, []) if not e.token]:
                 if self._blocked_name(entry):
                     break
-                assert entry.link
-                entry.link.push(Push(["granted", name, entry.id, self._grant(entry)]))
+                if not self._end_refused_wait(entry):
+                    assert entry.link
+                    entry.link.push(Push(["granted", name, entry.id, self._grant(entry)]))
 
     def _end_hold(self, entry: _Entry) -> None:
         entry.is_kept = bool(entry.names) and entry.kept_until > _now_ms()
@@ -242,6 +273,9 @@ class FakeCluster:
             self._remove(entry)
 
     def _remove(self, entry: _Entry) -> None:
+        self._grant_waiters(self._leave_lines(entry))
+
+    def _leave_lines(self, entry: _Entry) -> list[str]:
         names, entry.names = entry.names, []
         if entry.id in self._sessions:
             entry.schedule()
@@ -251,7 +285,7 @@ class FakeCluster:
             self._lines[name].remove(entry)
             if not self._lines[name]:
                 del self._lines[name]
-        self._grant_waiters(names)
+        return names
 
 
 def _now_ms() -> int:

@@ -34,7 +34,6 @@ class Query(Call):
         self._command: Command = ("LOCK.INFO", name, "BRIEF")
         self._problem = f"cannot read the lock {name!r}"
         self.deadline = math.inf
-        self.is_free = False
         self.holder: Holder | None = None
         self._has_ended = False
         self._error: CoorddError | None = None
@@ -85,7 +84,6 @@ class Query(Call):
             return True
         elif reply["state"] == "held":
             self.holder = Holder("", reply["token"], "")
-        self.is_free = reply["state"] == "free"
         self._finish()
         return True
 

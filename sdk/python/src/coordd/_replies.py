@@ -1,6 +1,7 @@
 """What the replies to the package's commands mean."""
 
 import json
+import re
 from collections.abc import Container
 from contextlib import suppress
 
@@ -13,12 +14,15 @@ RENEWAL: Form = {"losses_total": int, "now_ms": int, "deadline_ms": int}
 SESSION: Form = {"session": str, "secret": str, "now_ms": int, "deadline_ms": int}
 GRANT: Form = {"token": int}
 LIMITED_GRANT: Form = {"token": int, "until_ms": int}
+JOB_GRANT: Form = {"began_ms": int}
 PLACE: Form = {"queued": int, "waiter": str}
 INFO: Form = {"state": str, "token": int, "holders": list}
 HOLDER: Form = {"client": str, "token": int, "meta": str}
 
 NODE_CODES = ("LOADING", "BUSY", "NOAUTH")  # another node or a new login may not give these
 LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
+# How nodes of 0.14 refuse the requests for jobs and pools.
+_UNKNOWN = re.compile('ERR (unknown command|LOCK.ACQUIRE does not know "(TICK|PERIOD)")')
 
 
 def has_form(reply: Reply, form: Form) -> bool:
@@ -53,6 +57,8 @@ def refusal(problem: str, error: ReplyError, command: str) -> CoorddError:
     message = f"{problem}: {error}"
     if error.code == "NOPERM":
         message += f" (the call needs the permission {command.lower()})"
+    elif _UNKNOWN.match(str(error)):
+        message += " (upgrade the nodes first)"
     return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
 
 

@@ -3,6 +3,7 @@
 import inspect
 import time
 from collections.abc import Callable, Iterable
+from concurrent.futures import Future
 from contextlib import AbstractContextManager, suppress
 from types import TracebackType
 
@@ -11,8 +12,9 @@ from ._claim import Claim, check_name, lock_claim, permit_claim
 from ._engine import can_sleep
 from ._held import Held
 from ._locker import CLOSE_POLL_SECONDS, BaseLocker
-from ._once import Body, Once, Outcome
+from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
+from ._results import check_started
 from ._sleeper import ThreadSleeper, complete, stall_error, stall_limits
 from ._statement import Statement, report
 
@@ -76,25 +78,30 @@ class Locker(BaseLocker):
     def once(
         self,
         name: str,
-        tick: str | int,
+        tick: Tick,
         work: Callable[[Held], object],
         *,
         wait: float = 0,
-        keep: float = 86_400,
+        keep: float | None = None,
         ttl: float = 30,
         max_hold: float | None = None,
         meta: str = "",
     ) -> Outcome:
-        """Calls work under the lock name, unless it has succeeded for this tick in any process.
+        """Calls work under the lock name, unless this run of a scheduled job has succeeded.
 
-        tick identifies one run of a scheduled job, such as its date. Work that returns marks its
-        tick with the lock NAME#once:TICK, which lasts for keep seconds, from 0.5 to one day. Work
-        that raises, or loses its lock without Held.done, marks nothing, and its error is raised. A
-        crash between the work and the mark repeats the work. So does an outage of more than ttl
-        seconds there, which is logged.
+        tick identifies the run, such as by its date. With a Period or a timedelta instead, a call
+        is skipped if a successful one began later than half a period before it. A period suits only
+        calls that begin on time; a retry that a queue starts later needs a tick.
+
+        The work must commit before it returns, so never call once inside a transaction. A Future
+        that it returns is waited for, and a generator raises TypeError. Work that returns marks its
+        run for keep seconds, from 0.5 to 400 days; the default is 26 hours. Work that raises, or
+        loses its lock without Held.done, marks nothing, and its error is raised. A crash between
+        the work and the mark repeats the work. So does an outage of more than ttl seconds there,
+        which is logged.
 
         The other arguments and the errors are those of lock, except that a taken lock gives
-        Outcome.RUNNING_ELSEWHERE. The user also needs the permission lock.info.
+        Outcome.RUNNING_ELSEWHERE. Pass wait, so that this call takes over if that run fails.
         """
         once = Once(self, name, tick, work, wait, keep, ttl, max_hold, meta)
         try:
@@ -126,14 +133,20 @@ class Locker(BaseLocker):
     def _sleeper(self) -> ThreadSleeper:
         return ThreadSleeper()
 
+    async def _call(self, function: Callable[..., object], *arguments: object) -> object:
+        try:
+            result = function(*arguments)
+            while isinstance(result, Future):
+                result = result.result()
+        except StopIteration as error:
+            raise _WorkStopped(error) from None
+        if inspect.isawaitable(result):
+            raise TypeError("the function is async, so it needs coordd.asyncio.Locker")
+        return check_started(result)
+
     async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
         async def run_work() -> None:
-            try:
-                result = work(held)
-            except StopIteration as error:
-                raise _WorkStopped(error) from None
-            if inspect.isawaitable(result):
-                raise TypeError("work is async, so it needs coordd.asyncio.Locker")
+            await self._call(work, held)
 
         with _With(self, claim) as held:
             await body(held, run_work)

@@ -12,6 +12,7 @@ The errors and the other classes are those of the package coordd.
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Iterable
+from concurrent.futures import Future
 from contextlib import AbstractAsyncContextManager
 from types import TracebackType
 from typing import Any
@@ -19,8 +20,9 @@ from typing import Any
 from . import _held
 from ._claim import Claim, check_name, lock_claim, permit_claim
 from ._locker import CLOSE_POLL_SECONDS, BaseLocker
-from ._once import Body, Once, Outcome
+from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
+from ._results import check_started
 from ._sleeper import wait_for_engine
 from ._statement import Statement, report
 from ._tasks import TaskSleeper, Watcher
@@ -93,17 +95,18 @@ class Locker(BaseLocker):
     async def once(
         self,
         name: str,
-        tick: str | int,
+        tick: Tick,
         work: Callable[[Held], Awaitable[object]],
         *,
         wait: float = 0,
-        keep: float = 86_400,
+        keep: float | None = None,
         ttl: float = 30,
         max_hold: float | None = None,
         meta: str = "",
     ) -> Outcome:
-        """Awaits work unless it has succeeded for this tick, as coordd.Locker.once describes.
+        """Awaits work unless this run has succeeded, as coordd.Locker.once describes.
 
+        The work must commit before it returns. A task or a future that it returns is awaited too.
         Work that has returned is marked even if the task is cancelled afterwards.
         """
         return await Once(self, name, tick, work, wait, keep, ttl, max_hold, meta).run()
@@ -121,11 +124,16 @@ class Locker(BaseLocker):
     def _sleeper(self) -> TaskSleeper:
         return TaskSleeper()
 
+    async def _call(self, function: Callable[..., object], *arguments: object) -> object:
+        result = function(*arguments)
+        while isinstance(result, Future) or inspect.isawaitable(result):
+            result = await (asyncio.wrap_future(result) if isinstance(result, Future) else result)
+        return check_started(result)
+
     async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
         async def run_work() -> None:
             try:
-                if inspect.isawaitable(result := work(held)):
-                    await result
+                await self._call(work, held)
             except asyncio.CancelledError:
                 # Work that is done is marked, although a loss has cancelled it.
                 if not (held._block.is_done and statement.watcher.stop_watching()):

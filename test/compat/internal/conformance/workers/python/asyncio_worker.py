@@ -45,9 +45,9 @@ async def work(command: Command, held: coordd.asyncio.Held) -> None:
 async def hold(command: Command) -> None:
     async def run() -> coordd.Outcome | None:
         locker = lockers[command["locker"]]
-        if "tick" in command:
+        if (tick := protocol.tick(command)) is not None:
             job, options = partial(work, command), protocol.options(command)
-            return await locker.once(command["name"], command["tick"], job, **options)
+            return await locker.once(command["name"], tick, job, **options)
         async with protocol.request(locker, command) as held:
             await work(command, held)
         return None

@@ -129,6 +129,13 @@ def options(command: Command) -> dict[str, Any]:
     return found
 
 
+def tick(command: Command) -> str | coordd.Period | None:
+    """Returns what identifies the run, if the hold calls once."""
+    if "period_ms" in command:
+        return coordd.Period(seconds(command, "period_ms"))
+    return command.get("tick")
+
+
 def request(locker: Any, command: Command) -> Any:  # noqa: ANN401
     """Returns the context manager of a hold, for either kind of Locker."""
     if "limit" in command:

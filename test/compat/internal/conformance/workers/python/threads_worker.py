@@ -56,9 +56,9 @@ def hold(command: Command) -> None:
         try:
             if timed:
                 signal.setitimer(signal.ITIMER_REAL, int(command["cancel_after_us"]) / 1e6)
-            if "tick" in command:
+            if (tick := protocol.tick(command)) is not None:
                 job, options = partial(work, command), protocol.options(command)
-                return locker.once(command["name"], command["tick"], job, **options)
+                return locker.once(command["name"], tick, job, **options)
             with protocol.request(locker, command) as held:
                 work(command, held)
             return None

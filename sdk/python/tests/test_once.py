@@ -1,0 +1,152 @@
+"""The requests of once, and the results of its work."""
+
+import asyncio
+import math
+import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+
+import pytest
+from conftest import QUEUED, TOKEN, FakeNode, Suspend, encode_map, eventually
+
+import coordd.asyncio
+from coordd import Held, Locker, Misconfigured, Outcome, Period
+from coordd.testing import AsyncFakeLocker, FakeLocker
+
+QUOTA, OK = b"-QUOTA too many\r\n", b"+OK\r\n"
+
+
+def test_period_is_sent_with_its_age_and_marked_with_its_begin(node: FakeNode) -> None:
+    assert Locker(node.address).once("job", timedelta(hours=1), id, keep=2) is Outcome.RAN
+    run, hold = ["PERIOD", "3600000", "KEEP", "2000"], ["SESSION", "1-0", "s", "OWNER", "hold"]
+    assert node.received("LOCK.ACQUIRE")[0][1:-1] == ["job", *run, *hold, "AGE"]
+    done = ["JOB.DONE", "job", str(TOKEN), *run, "BEGAN", "77", *hold, "CLOSE"]
+    assert node.received("JOB.DONE") == [done]
+    assert not node.received("SESSION.CLOSE")
+
+
+def test_pushed_grant_without_a_check_is_asked_for_again(node: FakeNode) -> None:
+    node.script["LOCK.ACQUIRE"] = [QUEUED, b"-DONE it is\r\n"]
+    node.script["LOCK.AWAIT"] = [QUEUED]
+    with ThreadPoolExecutor() as threads:
+        call = threads.submit(Locker(node.address).once, "job", 1, pytest.fail, wait=30)
+        eventually(lambda: node.subscribers)
+        node.subscribers["9-0"] = node.subscribers.popitem()[1]
+        node.grant("9-0")
+        assert call.result() is Outcome.ALREADY_DONE
+    assert not node.sessions
+
+
+def test_acquire_without_a_check_does_not_run_the_work(node: FakeNode) -> None:
+    node.script["LOCK.ACQUIRE"] = [encode_map(token=1)]
+    with pytest.raises(Misconfigured):
+        Locker(node.address).once("job", 1, pytest.fail)
+
+
+def test_mark_is_repeated_under_the_lock_of_a_cancelled_task(node: FakeNode) -> None:
+    node.script["JOB.DONE"] = [QUOTA, b"-LOADING wait\r\n", OK]
+
+    async def work(_: Held) -> None:
+        asyncio.current_task().cancel()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(coordd.asyncio.Locker(node.address).once("job", 5, work))
+    eventually(lambda: len(node.received("JOB.DONE")) == 3)
+    assert not node.received("SESSION.CLOSE")
+
+
+@pytest.mark.parametrize("refusal", [QUOTA, b"-NOPERM no\r\n"])
+def test_finished_work_without_a_mark_has_still_run(
+    node: FakeNode, caplog: pytest.LogCaptureFixture, refusal: bytes
+) -> None:
+    node.script["JOB.DONE"] = [refusal]
+    assert Locker(node.address).once("job", 1, Held.done, ttl=1) is Outcome.RAN
+    eventually(lambda: "may run again" in caplog.text and not node.sessions)
+
+
+@pytest.mark.parametrize(("share", "outcome"), [(0.49, Outcome.ALREADY_DONE), (0.51, Outcome.RAN)])
+def test_period_ends_at_its_half(suspend: Suspend, share: float, outcome: Outcome) -> None:
+    locker = FakeLocker()
+    assert locker.once("job", Period(3600), lambda _: suspend(1000), ttl=86_400) is Outcome.RAN
+    suspend(share * 3600 - 1000)
+    assert locker.once("job", Period(timedelta(hours=1)), id) is outcome
+
+
+def call_once(interface: str, *works: Callable[[Held], object]) -> Iterator[Outcome | type]:
+    """Yields the outcome or the error's class for each attempt at one tick."""
+    locker = FakeLocker() if interface == "threads" else AsyncFakeLocker()
+    for work in works:
+        try:
+            result = locker.once("job", 1, work)
+            yield result if interface == "threads" else asyncio.run(result)
+        except Exception as error:
+            yield type(error)
+
+
+def generate(_: Held) -> Iterator[None]:
+    yield pytest.fail("the generator has started")
+
+
+async def generate_async(_: Held) -> AsyncIterator[None]:
+    yield pytest.fail("the generator has started")
+
+
+@pytest.mark.parametrize("interface", ["threads", "asyncio"])
+@pytest.mark.parametrize("lazy", [generate, generate_async, lambda _: map(pytest.fail, "a")])
+def test_work_that_has_not_started_is_refused(interface: str, lazy: Callable[..., object]) -> None:
+    cursor = iter([])
+    assert list(call_once(interface, lazy, lambda _: cursor)) == [TypeError, Outcome.RAN]
+
+
+@pytest.mark.parametrize("interface", ["threads", "asyncio"])
+def test_returned_future_is_waited_for(interface: str) -> None:
+    finished = []
+
+    def finish(divisor: int) -> None:
+        time.sleep(0.05)
+        finished.append(1 / divisor)
+
+    with ThreadPoolExecutor() as threads:
+        outcomes = call_once(
+            interface,
+            lambda _: threads.submit(finish, 0),
+            lambda held: threads.submit(generate, held),
+            lambda _: threads.submit(finish, 1),
+        )
+        assert list(outcomes) == [ZeroDivisionError, TypeError, Outcome.RAN]
+        assert finished == [1]
+
+
+def test_task_that_a_coroutine_returns_is_awaited() -> None:
+    async def fail() -> None:
+        await asyncio.sleep(0.01)
+        raise KeyError
+
+    async def start(_: Held) -> asyncio.Task[None]:
+        return asyncio.create_task(fail())
+
+    assert list(call_once("asyncio", start, id)) == [KeyError, Outcome.RAN]
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"tick": ""},
+        {"tick": "a#once:b"},
+        {"tick": "x" * 4088},
+        {"tick": 1.5},
+        {"tick": True},
+        {"tick": timedelta(milliseconds=999)},
+        {"tick": timedelta(days=400, seconds=1)},
+        {"name": ["a", "b"]},
+        {"keep": 0.49},
+        {"keep": math.nan},
+        {"keep": 400 * 86_400 + 1},
+        {"work": None},
+    ],
+)
+def test_invalid_arguments(node: FakeNode, arguments: dict[str, object]) -> None:
+    with pytest.raises((TypeError, ValueError)):
+        Locker(node.address).once(**{"name": "job", "tick": 1, "work": id, **arguments})
+    assert not node.requests
