@@ -29,6 +29,10 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("django", script("transfer_django.py").testTransfer)
 		t.Run("sqlalchemy", script("transfer_sqlalchemy.py").testTransfer)
 		t.Run("leader", script("leader.py").testLeader)
+		interpreter := sample{d, dir, []string{python(dir)}}
+		t.Run("apscheduler", script("job_apscheduler.py").testAPScheduler)
+		t.Run("celery-beat", interpreter.testCeleryBeat)
+		t.Run("django-job", interpreter.testDjangoJob)
 	})
 	t.Run("node", func(t *testing.T) {
 		dir := installNodeSamples(t, d.dist)
