@@ -10,6 +10,9 @@ from collections.abc import Callable, Iterator
 from types import ModuleType
 
 import coordd
+import coordd.asyncio
+
+CREATED_BY_THE_PACKAGE = (coordd.Held, coordd.Partition, coordd.Pool, coordd.asyncio.Pool)
 
 
 def module_names(module: ModuleType) -> Iterator[str]:
@@ -32,8 +35,7 @@ def class_names(path: str, cls: type) -> Iterator[str]:
             continue
         for name in {*vars(base), *inspect.get_annotations(base)}:
             member = getattr(cls, name, None)
-            # Only the package creates a Held.
-            if name == "__init__" and not issubclass(cls, coordd.Held):
+            if name == "__init__" and not issubclass(cls, CREATED_BY_THE_PACKAGE):
                 yield from parameters(path, member)
             elif not name.startswith("_"):
                 yield f"{path}.{name}"

@@ -13,7 +13,10 @@ from ._errors import CoorddError, LockBusy, LockerClosed, LockLost, Misconfigure
 from ._events import Event
 from ._held import Held
 from ._once import Outcome, Period
+from ._partition import Partition
 from ._query import Holder
+from ._table import NotOwner, Parked, Route
+from ._thread_pool import Pool
 from ._threads import Locker
 
 __all__ = [
@@ -26,7 +29,12 @@ __all__ = [
     "Locker",
     "LockerClosed",
     "Misconfigured",
+    "NotOwner",
     "Outcome",
+    "Parked",
+    "Partition",
     "Period",
+    "Pool",
+    "Route",
     "Unavailable",
 ]

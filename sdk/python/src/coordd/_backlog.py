@@ -24,6 +24,7 @@ CLOSES = Queue(share=1)
 ACQUIRES = Queue(share=2, trips=1)
 OPENS = Queue(share=1, trips=2)
 READS = Queue(share=1, trips=1)
+POOLS = Queue(share=1)
 
 
 class Request(Protocol):

@@ -24,6 +24,9 @@ class Call:
     def on_locker_closed(self) -> None:
         pass
 
+    def on_locker_collected(self) -> None:
+        pass
+
     def on_exit(self) -> None:
         pass
 

@@ -74,13 +74,13 @@ def permit_claim(
     return _claim((name,), command, wait, ttl, at_least, max_hold, meta)
 
 
-def check_name(name: str, what: str = "the name of a lock") -> str:
+def check_name(name: str, what: str = "the name of a lock", most: int = _MAX_NAME_BYTES) -> str:
     if not isinstance(name, str):
         raise TypeError(f"{what} must be a str")
     # A name that cannot be encoded, or that a node would not read, must not break the connection
     # that other acquires share.
-    if not 1 <= len(name.encode()) <= _MAX_NAME_BYTES:
-        raise ValueError(f"{what} must have 1 to {_MAX_NAME_BYTES} bytes")
+    if not 1 <= len(name.encode()) <= most:
+        raise ValueError(f"{what} must have 1 to {most} bytes")
     return name
 
 

@@ -10,6 +10,7 @@ from typing import cast
 from . import _time
 from ._engine import Engine
 from ._errors import NodeError, ReplyError
+from ._fake_pools import FakePool
 from ._fake_runs import FakeRuns, mark_name
 from ._link import Client
 from ._loop import Timer
@@ -82,7 +83,9 @@ class _Entry:
 class FakeCluster:
     """A Connector whose links answer the commands of all calls. It runs on the engine's thread."""
 
-    def __init__(self, engine: Engine) -> None:
+    def __init__(self, engine: Engine, partition_counts: dict[str, int]) -> None:
+        self._partition_counts = partition_counts
+        self._pools: dict[str, FakePool] = {}
         self.engine, self.is_available = engine, True
         self._sessions: dict[str, _Entry] = {}
         self._lines: dict[str, list[_Entry]] = {}  # the holders of a name, and then its waiters
@@ -117,6 +120,9 @@ class FakeCluster:
         for entry in reversed(granted.values()):
             self._remove(entry)
 
+    def pool(self, name: str) -> FakePool:
+        return self._pools.setdefault(name, FakePool(name, self._partition_counts, self._ids))
+
     def set_available(self, is_available: bool) -> None:
         self.is_available = is_available
         self._grant_waiters(list(self._lines))
@@ -127,6 +133,8 @@ class FakeCluster:
             # A call fails at once at a limit, but a wait keeps its place. The others are repeated.
             code = "LOADING" if command[0] in ("SESSION.RENEW", "JOB.DONE") else "LIMIT"
             return ReplyError(f"{code} {_OUTAGE}")
+        if str(command[0]).startswith("POOL."):
+            return self.pool(str(command[1])).answer(list(command), link.push)
         match cast(list[Reply], command):
             case ["SESSION.OPEN", _, ttl, _, client]:
                 id = str(next(self._ids))
@@ -266,6 +274,9 @@ class FakeCluster:
                     entry.link.push(Push(["granted", name, entry.id, self._grant(entry)]))
 
     def _end_hold(self, entry: _Entry) -> None:
+        for pool in self._pools.values():
+            if pool.session == entry.id:
+                pool.end_membership()
         entry.is_kept = bool(entry.names) and entry.kept_until > _now_ms()
         if entry.is_kept:
             entry.schedule()

@@ -1,6 +1,8 @@
 """What the work can ask about its lock."""
 
 import math
+from collections.abc import Callable
+from typing import Protocol
 
 from . import _time
 from ._block import Block
@@ -34,8 +36,7 @@ class Held:
         that much remains until max_hold ends. A check that fails only for its seconds does not end
         the hold.
         """
-        if not seconds >= 0:
-            raise ValueError("seconds must be 0 or more")
+        check_margin(seconds)
         self._block.check(seconds)
 
     def done(self) -> None:
@@ -52,20 +53,35 @@ class Held:
 
         timeout is in seconds. It sends no request, and any number of threads may wait.
         """
-        return complete(self._wait_lost(ThreadSleeper(), timeout))
+        return complete(wait_until_over(self._block, ThreadSleeper(), timeout))
 
-    async def _wait_lost(self, sleeper: Sleeper, timeout: float | None) -> bool:
-        if timeout is not None and not timeout >= 0:
-            raise ValueError("timeout must be 0 or more seconds, or None")
-        block, until = self._block, math.inf if timeout is None else _time.now() + timeout
-        try:
-            block.watchers.add(sleeper.wake)
-            # It also wakes at the deadline, in case the engine is stalled.
-            while not await sleeper.sleep(
-                block.is_over, min(until - _time.now(), block.safe_seconds())
-            ):
-                if _time.now() >= until:
-                    return False
-            return True
-        finally:
-            block.watchers.discard(sleeper.wake)
+
+class Lease(Protocol):
+    """The block of a lock, or the use of a partition."""
+
+    watchers: set[Callable[[], None]]
+
+    def is_over(self) -> bool: ...
+    def safe_seconds(self) -> float: ...
+
+
+def check_margin(seconds: float) -> None:
+    if not seconds >= 0:
+        raise ValueError("seconds must be 0 or more")
+
+
+async def wait_until_over(lease: Lease, sleeper: Sleeper, timeout: float | None) -> bool:
+    if timeout is not None and not timeout >= 0:
+        raise ValueError("timeout must be 0 or more seconds, or None")
+    until = math.inf if timeout is None else _time.now() + timeout
+    try:
+        lease.watchers.add(sleeper.wake)
+        # It also wakes at the deadline, in case the engine is stalled.
+        while not await sleeper.sleep(
+            lease.is_over, min(until - _time.now(), lease.safe_seconds())
+        ):
+            if _time.now() >= until:
+                return False
+        return True
+    finally:
+        lease.watchers.discard(sleeper.wake)

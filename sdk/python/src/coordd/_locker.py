@@ -5,12 +5,12 @@ import os
 import weakref
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from . import _process, _time
 from ._acquire import Acquire
 from ._call import RELEASE_SECONDS
-from ._claim import Claim
+from ._claim import Claim, check_name
 from ._dial import Dial
 from ._engine import Engine, can_sleep, is_engine_thread
 from ._errors import Unavailable
@@ -18,19 +18,25 @@ from ._events import Hook
 from ._link import Connector
 from ._nodes import Nodes
 from ._query import Query
+from ._router import Router
 from ._settings import Settings
 from ._sleeper import Sleeper, wait_for_engine
 from ._spares import Spares
+from ._worker import Worker
 
 CLOSE_POLL_SECONDS = 0.005
 
+_MAX_PARTITIONS = 65_536
 
-class _Runtime(NamedTuple):
+
+class Runtime(NamedTuple):
     """What a Locker has in one process."""
 
     engine: Engine
     spares: Spares
     finalizer: weakref.finalize[..., BaseLocker]
+    workers: dict[str, Worker]  # by pool
+    routers: dict[str, Router]
 
     def close(self) -> None:
         self.engine.close()
@@ -74,7 +80,9 @@ class BaseLocker:
         files = {"tls_ca": tls_ca, "client_cert": client_cert, "client_key": client_key}
         paths = {name: path and os.fspath(path) for name, path in files.items()}
         self._settings = Settings(endpoints, {**login, "tls": tls, **paths})
-        self._runtimes: dict[_process.Identity, _Runtime] = {}
+        self._runtimes: dict[_process.Identity, Runtime] = {}
+        self._pools: dict[str, Any] = {}
+        self._partition_counts: dict[str, int] = {}  # by pool
 
     def __getstate__(self) -> dict[str, object]:
         """A copy in another process has the same settings, and its own connections."""
@@ -99,10 +107,22 @@ class BaseLocker:
             query.end()
         return query
 
+    def _pool[P](self, make: Callable[[Any, str, int], P], name: str, partitions: int) -> P:
+        check_name(name, "the name of a pool")
+        if not isinstance(partitions, int) or not 1 <= partitions <= _MAX_PARTITIONS:
+            raise ValueError(f"partitions must be an integer from 1 to {_MAX_PARTITIONS}")
+        if (count := self._partition_counts.setdefault(name, int(partitions))) != partitions:
+            raise ValueError(f"this Locker has the pool {name!r} with {count} partitions")
+        pool: P = self._pools.setdefault(name, make(self, name, count))
+        return pool
+
+    def _started_runtime(self) -> Runtime | None:
+        return self._runtimes.get(_process.identity())
+
     def _engine(self) -> Engine:
         return self._runtime().engine
 
-    def _runtime(self) -> _Runtime:
+    def _runtime(self) -> Runtime:
         if is_engine_thread():
             raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         process = _process.identity()
@@ -111,7 +131,7 @@ class BaseLocker:
             runtime.close()
         return runtime
 
-    def _start(self, process: _process.Identity) -> _Runtime:
+    def _start(self, process: _process.Identity) -> Runtime:
         try:
             engine = Engine(self._connector, self._hook)
         except OSError as error:
@@ -120,7 +140,8 @@ class BaseLocker:
         finalizer.atexit = False
         engine.start()
         # The engine is published last, so that an interrupt cannot leave one without a thread.
-        runtime = self._runtimes.setdefault(process, _Runtime(engine, Spares(engine), finalizer))
+        new = Runtime(engine, Spares(engine), finalizer, {}, {})
+        runtime = self._runtimes.setdefault(process, new)
         if runtime.engine is not engine:
             finalizer.detach()
             engine.stop()
@@ -129,7 +150,7 @@ class BaseLocker:
     def _begin_close(self) -> Callable[[], bool]:
         """Returns the condition that the caller of close waits for."""
         self._is_closed = True
-        if not (runtime := self._runtimes.get(_process.identity())):
+        if not (runtime := self._started_runtime()):
             return lambda: True
         runtime.close()
         until = _time.now() + RELEASE_SECONDS if can_sleep() else 0
@@ -137,7 +158,7 @@ class BaseLocker:
 
 
 def _stop(
-    runtimes: dict[_process.Identity, _Runtime], key: _process.Identity, engine: Engine
+    runtimes: dict[_process.Identity, Runtime], key: _process.Identity, engine: Engine
 ) -> None:
     runtimes.pop(key, None)  # a generator that is collected with the Locker may still take a lock
     engine.stop()

@@ -44,6 +44,8 @@ def subject_of(push: Push) -> str:
     match push:
         case ["granted" | "refused", _, str(waiter), _]:
             return waiter
+        case ["sync" | "pool" as kind, str(pool), _]:
+            return f"{kind} {pool}"
     return ""
 
 
@@ -60,6 +62,10 @@ def refusal(problem: str, error: ReplyError, command: str) -> CoorddError:
     elif _UNKNOWN.match(str(error)):
         message += " (upgrade the nodes first)"
     return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
+
+
+def other_count_error(pool: str, actual: int, given: int) -> Misconfigured:
+    return Misconfigured(f"the pool {pool!r} has {actual} partitions in the cluster, not {given}")
 
 
 def busy_error(names: str, reply: str, own_sessions: Container[str]) -> LockBusy:

@@ -26,7 +26,7 @@ class Statement:
         except IndexError:
             raise RuntimeError('call lock or permit again for each "with" statement') from None
         self._acquire = self._locker._new_acquire(claim, wake)
-        self._finalizer = _Finalizer(self._acquire)
+        self._finalizer = Finalizer(self._acquire)
         return self._acquire
 
     def _loss_to_raise(self) -> LockLost | None:
@@ -35,36 +35,45 @@ class Statement:
 
     def _end(self) -> None:
         self._acquire.end()
-        # Python ignores what a signal handler raises during __del__, so a finalizer that ran after
-        # each block would sometimes lose a Ctrl-C. Only a class without the method runs no code.
-        self._finalizer.__class__ = _Inactive  # type: ignore[assignment]
+        self._finalizer.deactivate()
+
+
+class Hold(Protocol):
+    def end(self) -> None: ...
+    def has_ended(self) -> bool: ...
 
 
 class _Inactive:
-    pass
+    def deactivate(self) -> None:
+        pass
 
 
-class _Finalizer:
+class Finalizer:
     """Ends the hold of a statement that is collected without having ended it."""
 
-    def __init__(self, acquire: Acquire) -> None:
-        self._acquire = acquire
+    def __init__(self, hold: Hold) -> None:
+        self._hold = hold
+
+    def deactivate(self) -> None:
+        # Python ignores what a signal handler raises during __del__, so a finalizer that ran after
+        # each block would sometimes lose a Ctrl-C. Only a class without the method runs no code.
+        self.__class__ = _Inactive  # type: ignore[assignment]
 
     def __del__(self) -> None:
         # An exception from a signal handler can skip even the first line of __exit__. But the block
         # may also be in a generator, whose cleanup runs later in this collection or in a task. An
         # object that is created now is destroyed only after that.
-        if hasattr(self, "_acquire") and not self._acquire.has_ended():
-            self._ender = _Ender(self._acquire)
+        if hasattr(self, "_hold") and not self._hold.has_ended():
+            self._ender = _Ender(self._hold)
 
 
 class _Ender:
-    def __init__(self, acquire: Acquire) -> None:
-        self._acquire = acquire
+    def __init__(self, hold: Hold) -> None:
+        self._hold = hold
 
     def __del__(self) -> None:
         if not sys.is_finalizing():
-            self._acquire.end()
+            self._hold.end()
 
 
 def report(loss: LockLost | None, error: BaseException | None) -> None:

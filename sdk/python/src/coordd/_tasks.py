@@ -7,9 +7,10 @@ from collections import deque
 from collections.abc import Callable
 
 from . import _time
-from ._block import Block, State
+from ._block import Block
 from ._call import RELEASE_SECONDS
 from ._events import log
+from ._partition import Use
 
 _MIN_DELAY = 0.001  # an event loop may round a shorter one to zero
 _SHORT_HOLD_SECONDS = 1.0
@@ -33,7 +34,7 @@ class TaskSleeper:
     async def sleep(self, condition: Callable[[], bool], seconds: float) -> bool:
         """Returns True once the condition holds, or False after the time."""
         if (loop := asyncio.get_running_loop()) is not self._loop:  # a block may change its loop
-            self._stop_timer()
+            self.stop_timer()
             self._loop = loop
         until = _time.now() + seconds
         try:
@@ -47,9 +48,9 @@ class TaskSleeper:
         finally:
             self._future = None
             if not self._keeps_timer:
-                self._stop_timer()
+                self.stop_timer()
 
-    def _stop_timer(self) -> None:
+    def stop_timer(self) -> None:
         if self._timer:
             self._timer.cancel()
         self._timer, self._due = None, math.inf
@@ -57,7 +58,7 @@ class TaskSleeper:
     def _wake_within(self, seconds: float) -> None:
         """Keeps a timer that is due earlier, because a new one costs more than an early wakeup."""
         if (due := self._loop.time() + max(seconds, _MIN_DELAY)) < self._due:
-            self._stop_timer()
+            self.stop_timer()
             self._timer, self._due = self._loop.call_at(due, self._on_timer), due
 
     def _on_timer(self) -> None:
@@ -81,16 +82,24 @@ class Watcher(TaskSleeper):
     def __init__(self, task: asyncio.Task[object]) -> None:
         super().__init__()
         self._task = weakref.ref(task)
-        self._block: Block | None = None  # while the block runs
+        self._block: Block | Use | None = None  # while the block runs
         self._has_cancelled = False
         self._earlier_cancels = task.cancelling()
         self._wake_within(_SHORT_HOLD_SECONDS)  # one timer then serves all steps of a short hold
 
-    def watch(self, block: Block) -> None:
+    def watch(self, block: Block | Use) -> None:
         self._block = block
         self._wake_within(block.safe_seconds())  # in case the engine is stalled
         if task := self._task():
             task.add_done_callback(self._on_task_done)
+
+    def is_current(self) -> bool:
+        """Reports whether the caller is the task that a loss cancels."""
+        return self._task() is asyncio.current_task()
+
+    def look(self) -> None:
+        """Looks for a loss now."""
+        self._on_change()
 
     def stop_watching(self) -> bool:
         """Returns whether only a loss has cancelled the task. A repetition returns False."""
@@ -108,7 +117,7 @@ class Watcher(TaskSleeper):
             if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
                 await self.sleep(has_ended, RELEASE_SECONDS)
         finally:
-            self._stop_timer()
+            self.stop_timer()
 
     def _on_change(self) -> None:
         super()._on_change()
@@ -122,7 +131,7 @@ class Watcher(TaskSleeper):
             self._wake_within(block.safe_seconds())
 
     def _on_task_done(self, _: object) -> None:
-        if self._block and self._block.state is State.RUNNING:
+        if self._block and not self._block.is_left:
             log.warning(
                 "the task that took the lock with token %d has ended before its block, so a loss "
                 "cancels nothing; call held.check() in the block",

@@ -1,6 +1,8 @@
 """The Locker for threads."""
 
 import inspect
+import sys
+import threading
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
@@ -10,13 +12,16 @@ from types import TracebackType
 from ._call import RELEASE_SECONDS
 from ._claim import Claim, check_name, lock_claim, permit_claim
 from ._engine import can_sleep
+from ._errors import Unavailable
 from ._held import Held
 from ._locker import CLOSE_POLL_SECONDS, BaseLocker
 from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
 from ._results import check_started
+from ._run import Steps
 from ._sleeper import ThreadSleeper, complete, stall_error, stall_limits
 from ._statement import Statement, report
+from ._thread_pool import Pool, use_partition
 
 
 class Locker(BaseLocker):
@@ -117,12 +122,20 @@ class Locker(BaseLocker):
         """
         return complete(self._read(check_name(name))).holder
 
+    def pool(self, name: str, *, partitions: int) -> Pool:
+        """Returns the worker pool of this name. It sends no request.
+
+        partitions, from 1 to 65,536, must be the same in all programs, and cannot be changed later.
+        """
+        return self._pool(Pool, name, partitions)
+
     def close(self) -> None:
         """Ends all waits with LockerClosed, and makes later calls fail with it.
 
-        Running blocks keep their locks until they end. It waits up to 2 s for the waits to leave
-        their queues. The threads and connections of the Locker end with its last block. It may be
-        repeated, and a signal handler may call it.
+        Running blocks keep their locks until they end. Workers hand their partitions over, and
+        Pool.run then returns. It waits up to 2 s for that, and for the waits to leave their queues.
+        The threads and connections of the Locker end with its last block. It may be repeated, and
+        a signal handler may call it.
         """
         has_closed = self._begin_close()
         # gevent and eventlet run signal handlers in their hub, which refuses to sleep.
@@ -132,6 +145,18 @@ class Locker(BaseLocker):
 
     def _sleeper(self) -> ThreadSleeper:
         return ThreadSleeper()
+
+    def _spawn(self, name: str, steps: Steps) -> Callable[[], object]:
+        try:
+            threading.Thread(target=lambda: complete(steps()), name=name, daemon=True).start()
+        except RuntimeError as error:
+            raise Unavailable(f"cannot start a thread for {name}: {error}") from error
+        return lambda: None
+
+    def _is_failure(self, error: BaseException) -> bool:
+        return not sys.is_finalizing()
+
+    _use = staticmethod(use_partition)
 
     async def _call(self, function: Callable[..., object], *arguments: object) -> object:
         try:

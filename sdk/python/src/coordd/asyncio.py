@@ -23,11 +23,15 @@ from ._locker import CLOSE_POLL_SECONDS, BaseLocker
 from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
 from ._results import check_started
+from ._run import Steps
 from ._sleeper import wait_for_engine
 from ._statement import Statement, report
+from ._task_pool import Partition, Pool, use_partition
 from ._tasks import TaskSleeper, Watcher
 
-__all__ = ["Held", "Locker"]
+__all__ = ["Held", "Locker", "Partition", "Pool"]
+
+_tasks: set[asyncio.Task[None]] = set()  # an event loop has only weak references to them
 
 
 class Held(_held.Held):
@@ -38,7 +42,7 @@ class Held(_held.Held):
 
         The task that has entered the block is cancelled at a loss instead, unless done was called.
         """
-        return await self._wait_lost(TaskSleeper(), timeout)
+        return await _held.wait_until_over(self._block, TaskSleeper(), timeout)
 
 
 class Locker(BaseLocker):
@@ -115,6 +119,13 @@ class Locker(BaseLocker):
         """Returns the holder of a lock, as coordd.Locker.holder describes."""
         return (await self._read(check_name(name))).holder
 
+    def pool(self, name: str, *, partitions: int) -> Pool:
+        """Returns the worker pool of this name. It sends no request.
+
+        partitions, from 1 to 65,536, must be the same in all programs, and cannot be changed later.
+        """
+        return self._pool(Pool, name, partitions)
+
     async def close(self) -> None:
         """Ends all waits and refuses later calls, as coordd.Locker.close describes."""
         has_closed = self._begin_close()
@@ -123,6 +134,18 @@ class Locker(BaseLocker):
 
     def _sleeper(self) -> TaskSleeper:
         return TaskSleeper()
+
+    def _spawn(self, name: str, steps: Steps) -> Callable[[], object]:
+        _tasks.add(task := asyncio.create_task(steps(), name=name))
+        task.add_done_callback(_tasks.discard)
+        return task.cancel
+
+    def _is_failure(self, error: BaseException) -> bool:
+        if isinstance(error, asyncio.CancelledError):  # it may be that of another task or future
+            return (task := asyncio.current_task()) is not None and not task.cancelling()
+        return isinstance(error, Exception)
+
+    _use = staticmethod(use_partition)
 
     async def _call(self, function: Callable[..., object], *arguments: object) -> object:
         result = function(*arguments)

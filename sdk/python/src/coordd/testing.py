@@ -18,10 +18,14 @@ from ._claim import check_name
 from ._engine import Engine
 from ._events import Hook
 from ._fake import FakeCluster
+from ._fake_pools import FakePool
 from ._locker import BaseLocker
+from ._pool import BasePool
 from ._sleeper import ThreadSleeper
 
 __all__ = ["AsyncFakeLocker", "FakeLocker"]
+
+_MAX_ROUNDS = 100  # of the engine; a join needs about ten
 
 
 class _Controls(BaseLocker):
@@ -41,6 +45,21 @@ class _Controls(BaseLocker):
         """Takes a name from the blocks that hold it. Raises ValueError if there is none."""
         self._control(lambda cluster: cluster.lose(name), name)
 
+    def assign(self, pool: BasePool | str, number: int) -> None:
+        """Gives a partition to the pool's worker, now or when Pool.run joins.
+
+        The worker owns no others. Raises ValueError if the partition is assigned already.
+        """
+        self._control_pool(pool, lambda fake: fake.assign(number))
+
+    def revoke(self, pool: BasePool | str, number: int) -> None:
+        """Moves a partition once its work has ended. Raises ValueError if it is not assigned."""
+        self._control_pool(pool, lambda fake: fake.revoke(number, is_lost=False))
+
+    def lose_partition(self, pool: BasePool | str, number: int) -> None:
+        """Takes a partition from its work at once. Raises ValueError if it is not assigned."""
+        self._control_pool(pool, lambda fake: fake.revoke(number, is_lost=True))
+
     def set_available(self, available: bool) -> None:
         """While the cluster is unavailable, new calls raise Unavailable at once.
 
@@ -49,7 +68,13 @@ class _Controls(BaseLocker):
         self._control(lambda cluster: cluster.set_available(available))
 
     def _connector(self, engine: Engine) -> FakeCluster:
-        return FakeCluster(engine)
+        return FakeCluster(engine, self._partition_counts)
+
+    def _control_pool(self, pool: BasePool | str, change: Callable[[FakePool], None]) -> None:
+        name, idle = pool if isinstance(pool, str) else pool.name, list[bool]()
+        self._control(lambda cluster: change(cluster.pool(name)), name)
+        while not any(idle) and len(idle) < _MAX_ROUNDS:  # until the worker knows of the change
+            self._control(lambda cluster: idle.append(cluster.engine.acquires[0].is_idle()))
 
     def _control(self, change: Callable[[FakeCluster], None], *names: str) -> None:
         for name in names:

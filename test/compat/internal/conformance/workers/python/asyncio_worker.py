@@ -14,6 +14,7 @@ from functools import partial
 import coordd
 import coordd.asyncio
 import coordd.testing
+import pools
 import protocol
 from protocol import Command, emit, seconds
 
@@ -45,6 +46,9 @@ async def work(command: Command, held: coordd.asyncio.Held) -> None:
 async def hold(command: Command) -> None:
     async def run() -> coordd.Outcome | None:
         locker = lockers[command["locker"]]
+        if command["op"] == "pool_serve":
+            async with pools.pool(locker, command).serve(command["key"]) as part:
+                return await work(command, part)
         if (tick := protocol.tick(command)) is not None:
             job, options = partial(work, command), protocol.options(command)
             return await locker.once(command["name"], tick, job, **options)
@@ -60,15 +64,58 @@ async def hold(command: Command) -> None:
     emit(command, "left", **result)
 
 
+async def function(command: Command, part: coordd.asyncio.Partition) -> None:
+    if not pools.begin_function(command, part):
+        return
+    checked = 0
+    try:
+        if "watch" in command:
+            while (began := protocol.now_us()) and pools.is_safe(part):
+                checked = began
+                await asyncio.sleep(0.001)
+        else:
+            await part.wait_moving()
+            pools.emit_moving(command, part)
+            await asyncio.sleep(seconds(command, "stop_ms"))
+    finally:  # a loss cancels the task
+        pools.emit_stopped(command, part, checked)
+
+
+async def is_healthy(run: str) -> bool:
+    while pools.health[run] == "hang":
+        await asyncio.sleep(0.01)
+    return pools.health[run] == "ok"
+
+
+async def run_pool(command: Command) -> None:
+    options = pools.run_options(command, partial(is_healthy, command["id"]))
+    work = None if "no_work" in command else partial(function, command)
+    await pools.pool(lockers[command["locker"]], command).run(work, **options)
+
+
+async def find_owner(command: Command) -> coordd.Route:
+    pool = pools.pool(lockers[command["locker"]], command)
+    return pools.remember(command, await pool.owner(command["key"], **pools.owner_options(command)))
+
+
+async def outcome(coroutine: Coroutine[None, None, object]) -> dict[str, object]:
+    task = asyncio.create_task(coroutine)
+    await asyncio.wait([task])
+    return protocol.outcome(task.result)
+
+
 async def call(command: Command) -> None:
     match command["op"]:
+        case "pool_run":
+            emit(command, "left", **await outcome(run_pool(command)))
+        case "pool_owner":
+            emit(command, "route", **await outcome(find_owner(command)))
         case "wait_lost":
             is_lost = await holds[command["id"]].wait_lost(protocol.timeout(command))
             emit(command, "waited", lost=int(is_lost))
         case "holder":
-            task = asyncio.create_task(lockers[command["locker"]].holder(command["name"]))
-            await asyncio.wait([task])
-            emit(command, "holder", **{"found": 0, **protocol.outcome(task.result)})
+            result = await outcome(lockers[command["locker"]].holder(command["name"]))
+            emit(command, "holder", **{"found": 0, **result})
         case "close":
             await lockers[command["locker"]].close()
             emit(command, "closed")
@@ -87,10 +134,12 @@ def dispatch(command: Command) -> None:
             classes = coordd.asyncio.Locker, coordd.testing.AsyncFakeLocker
             make = partial(protocol.make_locker, *classes, command)
             emit(command, "made", **protocol.outcome(lambda: lockers.setdefault(key, make())))
-        case "hold":
+        case "hold" | "pool_serve":
             inboxes[key] = asyncio.Queue()
             start(hold(command))
-        case "wait_lost" | "holder" | "close":
+        case "pool_health" | "pool_partition":
+            pools.answer(lockers[command["locker"]], command)
+        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_owner":
             start(call(command))
         case "done":
             holds[key].done()

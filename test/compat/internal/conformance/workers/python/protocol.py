@@ -29,6 +29,8 @@ KINDS: dict[type[BaseException], str] = {
     coordd.Unavailable: "unavailable",
     coordd.Misconfigured: "misconfigured",
     coordd.LockerClosed: "closed",
+    coordd.NotOwner: "not_owner",
+    coordd.Parked: "parked",
     ValueError: "argument",
     InterruptError: "cancelled",
     WorkError: "work",
@@ -81,7 +83,12 @@ def describe(error: BaseException) -> dict[str, object]:
         "message": f"{error!r} {error}"[:1000],
         "holder": getattr(error, "holder", None) or "",
         "carries_loss": int(cause is not None),
+        **(describe_route(route) if (route := getattr(error, "route", None)) else {}),
     }
+
+
+def describe_route(route: coordd.Route) -> dict[str, object]:
+    return {key: getattr(route, key) for key in ("partition", "worker", "address", "token")}
 
 
 def outcome(call: Callable[[], object]) -> dict[str, object]:
@@ -93,6 +100,10 @@ def outcome(call: Callable[[], object]) -> dict[str, object]:
         return {"kind": "ok", "outcome": result.value}
     if isinstance(result, coordd.Holder):
         return {"kind": "ok", "found": 1, **vars(result)}
+    if isinstance(result, coordd.Route):
+        return {"kind": "ok", **describe_route(result)}
+    if isinstance(result, dict):
+        return {"kind": "ok", **result}
     return {"kind": "ok"}
 
 
@@ -114,6 +125,9 @@ def make_locker(real: type[Any], fake: type[Any], command: Command) -> Any:  # n
 def control(fake: Any, command: Command) -> None:  # noqa: ANN401
     if command["do"] in ("down", "up"):
         result = outcome(lambda: fake.set_available(command["do"] == "up"))
+    elif "pool" in command:
+        arguments = command["pool"], int(command["partition"])
+        result = outcome(lambda: getattr(fake, command["do"])(*arguments))
     else:
         result = outcome(lambda: getattr(fake, command["do"])(command["name"]))
     emit(command, "faked", **result)
@@ -147,8 +161,11 @@ def request(locker: Any, command: Command) -> Any:  # noqa: ANN401
     return locker.lock(name, shared="shared" in command, **options(command))
 
 
-def emit_entered(command: Command, held: coordd.Held) -> None:
-    emit(command, "entered", token=held.token, names="\n".join(held.names))
+def emit_entered(command: Command, held: coordd.Held | coordd.Partition) -> None:
+    if isinstance(held, coordd.Partition):
+        emit(command, "entered", token=held.token, partition=held.number)
+    else:
+        emit(command, "entered", token=held.token, names="\n".join(held.names))
 
 
 def timeout(command: Command) -> float | None:

@@ -10,6 +10,7 @@ from queue import SimpleQueue
 
 import coordd
 import coordd.testing
+import pools
 import protocol
 from protocol import Command, emit, seconds
 
@@ -56,6 +57,9 @@ def hold(command: Command) -> None:
         try:
             if timed:
                 signal.setitimer(signal.ITIMER_REAL, int(command["cancel_after_us"]) / 1e6)
+            if command["op"] == "pool_serve":
+                with pools.pool(locker, command).serve(command["key"]) as part:
+                    return work(command, part)
             if (tick := protocol.tick(command)) is not None:
                 job, options = partial(work, command), protocol.options(command)
                 return locker.once(command["name"], tick, job, **options)
@@ -74,8 +78,44 @@ def hold(command: Command) -> None:
     emit(command, "left", **result)
 
 
+def function(command: Command, part: coordd.Partition) -> None:
+    if not pools.begin_function(command, part):
+        return
+    checked = 0
+    if "watch" in command:
+        while (began := protocol.now_us()) and pools.is_safe(part):
+            checked = began
+            time.sleep(0.001)
+    else:
+        part.wait_moving()
+        pools.emit_moving(command, part)
+        time.sleep(seconds(command, "stop_ms"))
+    pools.emit_stopped(command, part, checked)
+
+
+def is_healthy(run: str) -> bool:
+    while pools.health[run] == "hang":
+        time.sleep(0.01)
+    return pools.health[run] == "ok"
+
+
+def run_pool(command: Command) -> None:
+    options = pools.run_options(command, partial(is_healthy, command["id"]))
+    work = None if "no_work" in command else partial(function, command)
+    pools.pool(lockers[command["locker"]], command).run(work, **options)
+
+
+def find_owner(command: Command) -> coordd.Route:
+    pool = pools.pool(lockers[command["locker"]], command)
+    return pools.remember(command, pool.owner(command["key"], **pools.owner_options(command)))
+
+
 def call(command: Command) -> None:
     match command["op"]:
+        case "pool_run":
+            emit(command, "left", **protocol.outcome(partial(run_pool, command)))
+        case "pool_owner":
+            emit(command, "route", **protocol.outcome(partial(find_owner, command)))
         case "wait_lost":
             is_lost = holds[command["id"]].wait_lost(protocol.timeout(command))
             emit(command, "waited", lost=int(is_lost))
@@ -93,7 +133,7 @@ def dispatch(command: Command) -> None:
         case "locker":
             make = partial(protocol.make_locker, coordd.Locker, coordd.testing.FakeLocker, command)
             emit(command, "made", **protocol.outcome(lambda: lockers.setdefault(key, make())))
-        case "hold":
+        case "hold" | "pool_serve":
             inboxes[key] = SimpleQueue()
             if "cancel_after_us" in command or "forks" in command:
                 for_main.put(command)
@@ -101,7 +141,9 @@ def dispatch(command: Command) -> None:
                 emit(command, "left", kind="unavailable", message="no thread is free")
             else:
                 threading.Thread(target=hold, args=(command,), daemon=True).start()
-        case "wait_lost" | "holder" | "close":
+        case "pool_health" | "pool_partition":
+            pools.answer(lockers[command["locker"]], command)
+        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_owner":
             threading.Thread(target=call, args=(command,), daemon=True).start()
         case "done":
             holds[key].done()
