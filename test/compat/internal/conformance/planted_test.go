@@ -39,6 +39,21 @@ var mistakes = []mistake{
 		"asyncio", "TestNodeOfAnotherCluster", "the block was entered while another client",
 	},
 	{
+		"python lets a partition outlast its deadline", "python/src/coordd/_membership.py",
+		"self.session.begin_work(self)", "pass",
+		"python", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", `did not report "stopped"`,
+	},
+	{
+		"python releases a partition before its function returns", "python/src/coordd/_membership.py",
+		"if grant.users or self.grants", "if self.grants",
+		"asyncio", "TestPartitionIsReleasedAfterItsFunction/move", "before its function returned",
+	},
+	{
+		"python applies a table with a gap", "python/src/coordd/_table.py",
+		` and update["from"] <= table.version`, "",
+		"python", "TestTableWithAGapIsNotApplied", "the table has missed a change",
+	},
+	{
 		"node rounds the token", "node/src/acquire.ts",
 		"BigInt(token)", "BigInt(Number(token))",
 		"node", "TestTokenKeeps64Bits", "the tokens are",
