@@ -3,6 +3,7 @@ import type { Call } from "./call.js";
 import type { Claim } from "./claims.js";
 import type { Engine } from "./engine.js";
 import { type CoorddError, UnavailableError } from "./errors.js";
+import { ALREADY_DONE } from "./job.js";
 import { Timer } from "./loop.js";
 import type { Pipeline, Subscriber } from "./pipeline.js";
 import { release } from "./release.js";
@@ -21,7 +22,7 @@ import {
 } from "./replies.js";
 import type { Command, Push, Reply, ReplyError } from "./resp.js";
 import { type Owner, Session } from "./session.js";
-import { ANSWER_MS, DAY_MS, jitter, now, pauseAfter } from "./time.js";
+import { ANSWER_MS, DAY_MS, exactNow, jitter, now, pauseAfter } from "./time.js";
 
 const REFUSED_AWAIT_PAUSE_MS = 1000;
 const MAX_RENEWALS_BEFORE_WORK = 3;
@@ -73,6 +74,8 @@ export class Acquire implements Call, Owner, Subscriber {
   #hasQueued = false;
   #subscription = Subscription.Missing;
   #token = 0n;
+  /** When the call of a job began, on the cluster's clock. */
+  #beganMs = 0;
   readonly #began = now();
   readonly #waitUntil: number;
   /** It is set when the wait has ended. */
@@ -124,7 +127,7 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   onLockerClosed(): void {
-    if (!this.claim.isMark) this.fail(closedError());
+    this.fail(closedError());
   }
 
   onRenewalsConnected(): void {
@@ -180,7 +183,10 @@ export class Acquire implements Call, Owner, Subscriber {
     }
     // Only the secret lets a new connection have the wait withdrawn if this process dies.
     const { id, secret } = this.#session!;
-    this.#command = [...this.claim.command, "SESSION", id, secret, "OWNER", "hold"];
+    const { words = [], calledAt } = this.claim.run ?? {};
+    const age = calledAt === undefined ? [] : ["AGE", Math.floor(exactNow() - calledAt)];
+    const owner = ["SESSION", id, secret, "OWNER", "hold"];
+    this.#command = [...this.claim.command, ...words, ...age, ...owner];
     // Without WAIT, the command leaves the queue and learns who holds the lock.
     const left = Math.ceil(this.#waitUntil - now());
     if (left > 0) this.#command.push("WAIT", Math.min(left + ANSWER_MS, DAY_MS), "ASYNC");
@@ -192,7 +198,7 @@ export class Acquire implements Call, Owner, Subscriber {
     if (isNodeError(reply)) return false;
     const waiter = integer(reply, "queued") === undefined ? undefined : text(reply, "waiter");
     if (waiter) this.#onQueued(waiter, command.at(-1) === "ASYNC");
-    else this.#onOutcome(reply);
+    else this.#onOutcome(reply, command[0] !== "LOCK.AWAIT");
     return true;
   }
 
@@ -202,7 +208,7 @@ export class Acquire implements Call, Owner, Subscriber {
 
   onPush(push: Push): void {
     const outcome = outcomeOf(push);
-    if (outcome !== undefined) this.#onOutcome(outcome);
+    if (outcome !== undefined) this.#onOutcome(outcome, false);
   }
 
   resubscribe(): void {
@@ -245,21 +251,28 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   /** Takes a grant or an error, from a reply or a push. */
-  #onOutcome(outcome: Reply): void {
+  #onOutcome(outcome: Reply, answersAcquire: boolean): void {
     const token = integer(outcome, "token");
     const { maxHoldMs } = this.claim;
     const untilMs = maxHoldMs < Infinity ? Number(integer(outcome, "until_ms")) : Infinity;
     if (token === undefined || !(untilMs > 0)) return this.#onError(asError(outcome));
+    const beganMs = this.claim.run ? integer(outcome, "began_ms") : 0;
+    if (beganMs === undefined) {
+      // Until the cluster is finalized, only an acquire checks whether the run is done.
+      return answersAcquire ? this.#onError(asError(outcome)) : this.#change(State.Acquiring);
+    }
     this.#change(State.Granted);
     if (untilMs < Infinity) this.#session?.limit(untilMs, maxHoldMs);
-    [this.#token, this.#lateRenewals] = [BigInt(token), 0];
+    [this.#token, this.#beganMs, this.#lateRenewals] = [BigInt(token), Number(beganMs), 0];
     this.#tryToEnter();
   }
 
   #onError(error: ReplyError): void {
     const { code, text } = error;
     const isWaiting = this.#state === State.Waiting;
-    if (code === "HELD") {
+    if (code === "DONE") {
+      this.cancel(ALREADY_DONE);
+    } else if (code === "HELD") {
       this.fail(busyError(this.claim.names, text, this.engine.ownIds));
     } else if (["NOSESSION", "CANCELLED", "NOTHELD"].includes(code)) {
       // The session may keep a loss, which its next renewal would blame on the next grant.
@@ -292,7 +305,7 @@ export class Acquire implements Call, Owner, Subscriber {
     if (this.#state !== State.Granted || !session || !this.engine.renewals.isConnected()) return;
     if (session.deadline - now() < this.#leaseMs / 4) return session.renewBy(now());
     this.engine.events?.report("granted", this.claim, this.#began);
-    const block = new Block(this.engine, this.claim, session, this.#token);
+    const block = new Block(this.engine, this.claim, session, this.#token, this.#beganMs);
     this.#end();
     this.caller.resolve(block);
   }

@@ -17,3 +17,20 @@ export function inRange(name: string, value: unknown, min: number, max: number):
   if (value >= min && value <= max) return value;
   throw new RangeError(`${name} must be from ${min} to ${max}, not ${value}`);
 }
+
+/** Throws unless `value` is an integer from `min` to `max`. */
+export function checkCount(name: string, value: unknown, max: number, min = 1): number {
+  if (Number.isInteger(inRange(name, value, min, max))) return value as number;
+  throw new RangeError(`${name} must be an integer`);
+}
+
+/** Returns `value` if it is a string of `min` to `max` bytes, and throws otherwise. */
+export function checkBytes(name: string, value: unknown, min: number, max: number): string {
+  if (typeof value !== "string") throw new TypeError(`${name} must be a string`);
+  inRange(`the length of ${name} in bytes`, Buffer.byteLength(value), min, max);
+  return value;
+}
+
+export function checkWork(work: unknown): void {
+  if (typeof work !== "function") throw new TypeError("work must be a function");
+}

@@ -2,8 +2,10 @@ import type { Call } from "./call.js";
 import type { Claim } from "./claims.js";
 import type { Engine } from "./engine.js";
 import { LockLostError } from "./errors.js";
+import { Job } from "./job.js";
 import { release } from "./release.js";
 import { describe } from "./replies.js";
+import type { Command } from "./resp.js";
 import type { Owner, Session } from "./session.js";
 import { exactNow, now } from "./time.js";
 import { warn } from "./warn.js";
@@ -31,6 +33,7 @@ export class Block implements Call, Owner {
     readonly claim: Claim,
     private readonly session: Session,
     readonly token: bigint,
+    private readonly beganMs: number,
   ) {
     engine.add(this);
     session.owner = this;
@@ -62,17 +65,25 @@ export class Block implements Call, Owner {
     }
   }
 
-  /** Releases the lock after the work has ended, and calls `then` within 2 s. */
-  close(then: () => void): void {
+  /**
+   * Releases the lock after the work has ended, and calls `then` within 2 s. A job that has
+   * succeeded is marked first, which can take one TTL.
+   */
+  close(hasSucceeded: boolean, then: () => void): void {
     // Only the work may have noticed the loss so far, and then it is not yet reported.
     if (this.#loss) this.session.lose(this.session.loss);
     else this.engine.events?.report("released", this.claim, this.#began);
     this.#state = State.Closing;
-    release(this.engine, this.session, () => {
+    const end = () => {
       this.#state = State.Ended;
       this.engine.remove(this);
       then();
-    });
+    };
+    const { names, run } = this.claim;
+    if (!run || !hasSucceeded) return release(this.engine, this.session, end);
+    const began = run.calledAt === undefined ? [] : ["BEGAN", this.beganMs];
+    const mark: Command = ["JOB.DONE", names[0]!, String(this.token), ...run.words, ...began];
+    new Job(this.engine, this.session, mark, end);
   }
 
   onLost(): void {

@@ -1,4 +1,4 @@
-import { checkOptions, inRange } from "./arguments.js";
+import { checkBytes, checkCount, checkOptions, inRange } from "./arguments.js";
 import type { Command } from "./resp.js";
 import { DAY_MS } from "./time.js";
 import type { LockOptions, PermitOptions, WeightedPermitOptions } from "./types.js";
@@ -31,8 +31,16 @@ export interface Claim {
   /** It is Infinity without a limit. */
   maxHoldMs: number;
   signal: AbortSignal | undefined;
-  /** The mark of a finished tick is set even on a closed Locker, and is hidden from the hook. */
-  isMark: boolean;
+  /** Only the lock of a scheduled job has a run. */
+  run?: Run;
+}
+
+/** The run of a scheduled job that a call of `once` asks for. */
+export interface Run {
+  /** TICK or PERIOD, and KEEP, with their values. */
+  words: (string | number)[];
+  /** When the call began. Only a period has it. */
+  calledAt?: number;
 }
 
 export function lockClaim(given: string | readonly string[], options: LockOptions): Claim {
@@ -53,12 +61,6 @@ export function permitClaim(name: string, limit: number, options: WeightedPermit
   checkCount("weight", weight, limit);
   const permits = weight > 1 ? ["PERMITS", weight] : [];
   return claim([checkName(name)], ["SEMAPHORE.ACQUIRE", name, limit, ...permits], options);
-}
-
-function checkCount(name: string, value: number, max: number): void {
-  if (!Number.isInteger(inRange(name, value, 1, max))) {
-    throw new RangeError(`${name} must be an integer`);
-  }
 }
 
 export function checkName(name: unknown, what = "name"): string {
@@ -88,9 +90,6 @@ function claim(names: string[], command: Command, options: PermitOptions): Claim
   }
   if (inRange("atLeastMs", atLeastMs, 0, DAY_MS)) command.push("ATLEAST", Math.ceil(atLeastMs));
   if (atLeastMs > maxHoldMs) throw new RangeError("atLeastMs must not be above maxHoldMs");
-  if (meta) {
-    inRange("the length of meta in bytes", Buffer.byteLength(meta), 0, MAX_META_BYTES);
-    command.push("META", meta);
-  }
-  return { names: Object.freeze(names), command, waitMs, ttlMs, maxHoldMs, signal, isMark: false };
+  if (meta) command.push("META", checkBytes("meta", meta, 0, MAX_META_BYTES));
+  return { names: Object.freeze(names), command, waitMs, ttlMs, maxHoldMs, signal };
 }

@@ -1,3 +1,5 @@
+import type { Route } from "./route.js";
+
 /**
  * The base class of this package's errors. It is thrown itself only for an unexpected error inside
  * the package, which is its `cause`. Bad arguments are a `TypeError` or a `RangeError`.
@@ -24,7 +26,7 @@ export class LockBusyError extends CoorddError {
   }
 }
 
-/** The lock is no longer safe to use. Another client may hold it. */
+/** The lock or partition is no longer safe to use. Another client may hold it. */
 export class LockLostError extends CoorddError {
   static {
     this.prototype.name = "LockLostError";
@@ -56,4 +58,35 @@ export class LockerClosedError extends CoorddError {
   static {
     this.prototype.name = "LockerClosedError";
   }
+}
+
+/** This worker does not own the key, or is handing it over. The work was not started. */
+export class NotOwnerError extends CoorddError {
+  static {
+    this.prototype.name = "NotOwnerError";
+  }
+
+  /** The key's route, unless `Pool.owner` fails. During a move, it may still name this worker. */
+  readonly route: Route | undefined;
+
+  constructor(message?: string, route?: Route) {
+    super(message);
+    this.route = route;
+  }
+}
+
+/** An operator has parked the key's partition, which has no owner until it is resumed. */
+export class ParkedError extends CoorddError {
+  static {
+    this.prototype.name = "ParkedError";
+  }
+}
+
+/** Gives the error of failed work the property `lockLost` if there was a loss, and returns it. */
+export function withLoss(error: unknown, value: LockLostError | undefined): unknown {
+  if (value && typeof error === "object" && error !== null && error !== value) {
+    const property = { value, enumerable: true, configurable: true, writable: true };
+    Reflect.defineProperty(error, "lockLost", property);
+  }
+  return error;
 }

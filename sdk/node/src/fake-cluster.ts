@@ -1,14 +1,17 @@
 import { Engine } from "./engine.js";
 import type { Events } from "./events.js";
+import { FakeJobs, type Options } from "./fake-jobs.js";
+import { FakePool } from "./fake-pools.js";
 import type { LinkUser } from "./link.js";
 import type { Timer } from "./loop.js";
-import { type Command, Push, type Reply, ReplyError } from "./resp.js";
+import { type Command, fields, Push, type Reply, ReplyError } from "./resp.js";
 import { FORCED_LOSS, Session } from "./session.js";
 import { now } from "./time.js";
 
 /** A Locker whose options are a key here uses that engine. Its public types do not show this. */
 export const fakeEngines = new WeakMap<object, Engine>();
 
+const DONE = new ReplyError("DONE the run is done");
 const OUTAGE = "the fake cluster is unavailable";
 /** The pause after a refused renewal would otherwise delay closes, and the end of an outage. */
 const RECONNECT_MS = 5;
@@ -24,8 +27,12 @@ interface Entry {
   limit: number;
   weight: number;
   /** META, MAXHOLD, ATLEAST and the other options that have a value. */
-  options: Map<unknown, string | number | undefined>;
+  options: Options;
+  /** When the call of a job with a period began. */
+  began: number;
   grant?: Reply;
+  /** It has ended because the run of its job is done. */
+  isDone?: boolean;
   token?: number;
   keptUntil?: number;
   hasEnded?: boolean;
@@ -46,7 +53,14 @@ interface FakeSession {
   entry?: Entry;
 }
 
-const fields = (values: Record<string, Reply>) => new Map<Reply, Reply>(Object.entries(values));
+/** Reads the options of a command. One without a value must be the last. */
+function optionsOf(args: (string | number)[]): Options {
+  const options: Options = new Map();
+  for (let i = 0; i < args.length; i += args[i] === "SESSION" ? 3 : 2) {
+    options.set(args[i], args[i + 1]);
+  }
+  return options;
+}
 
 /** Answers the commands of one Locker from memory, in place of its connections. */
 export class FakeCluster {
@@ -55,6 +69,8 @@ export class FakeCluster {
   readonly #connected = new Set<LinkUser>();
   readonly #sessions = new Map<string, FakeSession>();
   readonly #locks = new Map<string, FakeLock>();
+  readonly #jobs = new FakeJobs();
+  readonly #pools = new Map<string, FakePool>();
   #lastId = 0;
   #lastToken = 0;
 
@@ -73,6 +89,7 @@ export class FakeCluster {
       limit: 1,
       weight: 1,
       options,
+      began: 0,
     });
   }
 
@@ -93,6 +110,24 @@ export class FakeCluster {
       }
       for (const entry of entries) this.#remove(entry);
     });
+  }
+
+  pool(name: string): FakePool {
+    const newPool = () =>
+      new FakePool(
+        name,
+        () => ++this.#lastToken,
+        (push) => this.#push(push),
+      );
+    return this.#pools.get(name) ?? this.#pools.set(name, newPool()).get(name)!;
+  }
+
+  /** Calls a control of a pool, whose worker and router are up to date before and afterwards. */
+  control(change: () => void): void {
+    const flush = () => this.engine.loop.run(() => this.engine.flush());
+    flush();
+    change();
+    flush();
   }
 
   setAvailable(available: boolean): void {
@@ -121,6 +156,8 @@ export class FakeCluster {
     if (!this.#isAvailable) return new ReplyError(`LIMIT ${OUTAGE}`);
     if (command === "LOCK.INFO") return this.#info(first);
     if (command === "SESSION.RENEW") return this.#renew(first);
+    if (command === "JOB.DONE") return this.#markRun(first, optionsOf(args.slice(2)));
+    if (command.startsWith("POOL.")) return this.pool(first).answer([command, ...args]);
     if (command !== "SESSION.OPEN") return this.#acquire(command, args);
     const id = String(++this.#lastId);
     this.#sessions.set(id, { ttlMs: Number(args[1]), client: String(args[3]) });
@@ -144,11 +181,33 @@ export class FakeCluster {
     this.#sessions.delete(id);
     session?.expiry?.stop();
     if (session?.entry) this.#end(session.entry);
+    for (const pool of this.#pools.values()) pool.onSessionEnded(id);
     return "OK";
+  }
+
+  #markRun(name: string, options: Options): Reply {
+    this.#jobs.mark(name, options);
+    for (const entry of this.#locks.get(name)?.queue ?? []) this.#endIfDone(entry);
+    return this.#close(String(options.get("SESSION")));
+  }
+
+  /** Ends the acquire of a job if its run is done, and reports that. */
+  #endIfDone(entry: Entry): boolean {
+    const [name = ""] = entry.names;
+    if (!this.#jobs.isDone(name, entry.options, entry.began)) return false;
+    entry.isDone = entry.hasEnded = true;
+    this.#unlink(entry);
+    this.#push(new Push(["refused", name, entry.id, DONE.text]));
+    return true;
+  }
+
+  #push(push: Push): void {
+    for (const user of this.#connected) user.onPush(push);
   }
 
   #await(id: string): Reply {
     const entry = this.#sessions.get(id)?.entry;
+    if (entry?.isDone) return DONE;
     if (!entry || entry.hasEnded) return new ReplyError("NOTHELD the wait has ended");
     return entry.grant ?? fields({ queued: 1, waiter: id });
   }
@@ -176,15 +235,17 @@ export class FakeCluster {
     let [mode, limit]: [Entry["mode"], number] = ["exclusive", 1];
     if (command === "SEMAPHORE.ACQUIRE") [mode, limit] = ["semaphore", Number(args.shift())];
     else if (args[0] === "SHARED" && args.shift()) [mode, limit] = ["shared", Infinity];
-    const options: Entry["options"] = new Map();
-    for (let i = 0; i < args.length; i += args[i] === "SESSION" ? 3 : 2) {
-      options.set(args[i], args[i + 1]);
-    }
+    const options = optionsOf(args);
+    const began = options.has("AGE") ? Math.floor(now()) - Number(options.get("AGE")) : 0;
     const id = String(options.get("SESSION"));
     const session = this.#sessions.get(id);
     if (!session) return new ReplyError("NOSESSION the session has ended");
     const [{ client }, weight] = [session, Number(options.get("PERMITS") ?? 1)];
-    const entry = (session.entry ??= { id, client, names, mode, limit, weight, options });
+    const entry = (session.entry ??= { id, client, names, mode, limit, weight, options, began });
+    if (entry.isDone || (!entry.grant && this.#endIfDone(entry))) return DONE;
+    if (!entry.grant && this.#jobs.isTooOld(options)) {
+      return new ReplyError("ERR the call is older than keepMs plus half of its period");
+    }
     if (entry.hasEnded) return new ReplyError("NOTHELD the hold has ended");
     if (names.some((name) => this.#conflicts(name, entry))) {
       return new ReplyError("CONFLICT the name is in use with another mode or limit");
@@ -236,7 +297,8 @@ export class FakeCluster {
     const [time, maxHoldMs] = [now(), Number(entry.options.get("MAXHOLD") ?? 0)];
     if (maxHoldMs) entry.timer = this.engine.loop.after(maxHoldMs, () => this.#end(entry));
     entry.keptUntil = time + Number(entry.options.get("ATLEAST") ?? 0);
-    entry.grant = fields({ token: entry.token, until_ms: maxHoldMs && time + maxHoldMs });
+    const { token, began } = entry;
+    entry.grant = fields({ token, until_ms: maxHoldMs && time + maxHoldMs, began_ms: began });
     return entry.grant;
   }
 
@@ -253,21 +315,25 @@ export class FakeCluster {
   #remove(entry: Entry): void {
     entry.hasEnded = true;
     entry.timer?.stop();
+    this.#unlink(entry);
+    this.#handOver(entry.names);
+  }
+
+  #unlink(entry: Entry): void {
     for (const name of entry.names) {
       const lock = this.#lock(name);
       if (lock.holders.delete(entry)) lock.used -= entry.weight;
       lock.queue.delete(entry);
       if (lock.holders.size + lock.queue.size === 0) this.#locks.delete(name);
     }
-    this.#handOver(entry.names);
   }
 
   #handOver(names: string[]): void {
     for (const name of this.#isAvailable ? names : []) {
       for (const entry of this.#locks.get(name)?.queue ?? []) {
         if (this.#obstacle(entry) !== undefined) break;
-        const push = new Push(["granted", name, entry.id, this.#grant(entry)]);
-        for (const user of this.#connected) user.onPush(push);
+        if (this.#endIfDone(entry)) continue;
+        this.#push(new Push(["granted", name, entry.id, this.#grant(entry)]));
       }
     }
   }

@@ -1,8 +1,10 @@
-import { checkOptions } from "./arguments.js";
+import { checkCount, checkOptions } from "./arguments.js";
 import { checkName } from "./claims.js";
 import { Events } from "./events.js";
 import { FakeCluster, fakeEngines } from "./fake-cluster.js";
 import { Locker } from "./locker.js";
+import { MAX_PARTITIONS } from "./pool.js";
+import type { Pool, PoolOptions } from "./pool-types.js";
 import type { LockerOptions } from "./types.js";
 
 /**
@@ -35,6 +37,28 @@ export class FakeLocker extends Locker {
     this.#cluster.lose(checkName(name));
   }
 
+  /** The worker of this pool owns only the partitions that {@link FakeLocker.assign} gives it. */
+  override pool(name: string, options: PoolOptions): Pool {
+    const pool = super.pool(name, options);
+    this.#cluster.pool(name).partitions = pool.partitions;
+    return pool;
+  }
+
+  /** Gives a partition to the worker of the pool with this name, before or after it has joined. */
+  assign(pool: string, partition: number): void {
+    this.#control("assign", pool, partition);
+  }
+
+  /** Makes the worker hand a partition over. It throws unless the partition is assigned. */
+  revoke(pool: string, partition: number): void {
+    this.#control("revoke", pool, partition);
+  }
+
+  /** Makes the worker lose a partition. It throws unless the worker owns it. */
+  losePartition(pool: string, partition: number): void {
+    this.#control("lose", pool, partition);
+  }
+
   /**
    * While the cluster is unavailable, new calls fail at once with an `UnavailableError`, no wait is
    * granted, and holds are lost at their deadline.
@@ -42,5 +66,11 @@ export class FakeLocker extends Locker {
   setAvailable(available: boolean): void {
     if (typeof available !== "boolean") throw new TypeError("available must be a boolean");
     this.#cluster.setAvailable(available);
+  }
+
+  #control(control: "assign" | "revoke" | "lose", name: string, partition: number): void {
+    const pool = this.#cluster.pool(checkName(name, "pool"));
+    checkCount("partition", partition, (pool.partitions ?? MAX_PARTITIONS) - 1, 0);
+    this.#cluster.control(() => pool[control](partition));
   }
 }

@@ -1,57 +1,77 @@
+import { types } from "node:util";
+
 import { checkOptions, inRange } from "./arguments.js";
-import { checkName, type Claim, COMMON_TYPES, lockClaim } from "./claims.js";
+import { checkName, COMMON_TYPES, lockClaim, type Run } from "./claims.js";
 import type { Engine } from "./engine.js";
 import { LockBusyError } from "./errors.js";
-import { Marker } from "./marker.js";
-import { readLock } from "./query.js";
+import { ALREADY_DONE } from "./job.js";
 import type { Spares } from "./spares.js";
-import { DAY_MS } from "./time.js";
+import { DAY_MS, exactNow } from "./time.js";
 import type { Held, OnceOptions, Outcome } from "./types.js";
 import { withHold } from "./work.js";
 
-/** The clients of all languages use the same marks. */
+/** Clients of 0.14 find a mark under the name of its job, this text and its tick. */
 const SEPARATOR = "#once:";
 const TYPES = { ...COMMON_TYPES, keepMs: "number" };
+const MAX_KEEP_MS = 400 * DAY_MS;
 
-/** Runs the work under the job's lock unless its tick has a mark, and then sets the mark. */
+/** Runs the work under the job's lock unless its run is done, and then marks the run. */
 export async function once(
   engine: Engine,
   spares: Spares,
   name: string,
-  tick: unknown,
+  tickOrPeriod: unknown,
   options: OnceOptions,
   work: (held: Held) => unknown,
 ): Promise<Outcome> {
   checkOptions(options, TYPES);
-  const { keepMs = DAY_MS, waitMs = 0, ttlMs, maxHoldMs, meta, signal } = options;
-  const job = lockClaim(checkName(name), { waitMs, ttlMs, maxHoldMs, meta, signal });
-  const markName = checkName(name + SEPARATOR + tickText(tick), `NAME${SEPARATOR}TICK`);
-  const atLeastMs = inRange("keepMs", keepMs, 500, DAY_MS);
-  const mark = { ...lockClaim(markName, { waitMs: 0, ttlMs, atLeastMs }), isMark: true };
-  const isMarked = async () => !(await readLock(engine, markName, signal)).isFree;
-
-  if (await isMarked()) return "already-done";
+  const { keepMs, waitMs = 0, ttlMs, maxHoldMs, meta, signal } = options;
+  const claim = lockClaim(checkName(name), { waitMs, ttlMs, maxHoldMs, meta, signal });
+  const run = (claim.run = runOf(name, tickOrPeriod));
+  if (keepMs !== undefined) {
+    run.words.push("KEEP", Math.ceil(inRange("keepMs", keepMs, 500, MAX_KEEP_MS)));
+  }
   let hasLock = false;
   try {
-    return await withHold(engine, spares, job, async (context) => {
+    await withHold(engine, spares, claim, (context) => {
       hasLock = true;
-      if (await isMarked()) return "already-done";
-      await context.run(work);
-      await setMark(engine, mark);
-      return "ran";
+      return context.run(async (held) => refuseUnstarted(await work(held)));
     });
+    return "ran";
   } catch (error) {
+    if (error === ALREADY_DONE) return "already-done";
     if (hasLock || !(error instanceof LockBusyError)) throw error;
-    return (await isMarked()) ? "already-done" : "running-elsewhere";
+    return "running-elsewhere";
   }
 }
 
-function tickText(tick: unknown): string {
-  if (typeof tick === "bigint" || Number.isSafeInteger(tick)) return String(tick);
-  if (typeof tick === "string" && tick && !tick.includes(SEPARATOR)) return tick;
-  throw new TypeError(`tick must be an integer, or a non-empty string without "${SEPARATOR}"`);
+function runOf(name: string, given: unknown): Run {
+  if (typeof given === "object" && given !== null && "periodMs" in given) {
+    checkOptions(given, { periodMs: "number" });
+    const periodMs = Math.ceil(inRange("periodMs", given.periodMs, 1000, MAX_KEEP_MS));
+    return { words: ["PERIOD", periodMs], calledAt: exactNow() };
+  }
+  const tick = typeof given === "bigint" || Number.isSafeInteger(given) ? String(given) : given;
+  if (typeof tick !== "string" || !tick || tick.includes(SEPARATOR)) {
+    throw new TypeError(
+      `give { periodMs }, or a tick: an integer, or a non-empty string without "${SEPARATOR}"`,
+    );
+  }
+  checkName(name + SEPARATOR + tick, `NAME${SEPARATOR}TICK`);
+  return { words: ["TICK", tick] };
 }
 
-function setMark(engine: Engine, mark: Claim): Promise<void> {
-  return new Promise((resolve) => engine.loop.run(() => new Marker(engine, mark, resolve).start()));
+/** Throws for a result that only describes work, so that its run is not marked. */
+function refuseUnstarted(result: unknown): void {
+  if (typeof result !== "object" || result === null) return;
+  const has = (key: PropertyKey) => typeof Reflect.get(result, key) === "function";
+  const tag: unknown = Reflect.get(result, Symbol.toStringTag);
+  if (types.isGeneratorObject(result) || tag === "Iterator Helper") {
+    throw new TypeError("the work has returned an iterator, which has not run; iterate it there");
+  }
+  // Clients of message brokers have `subscribe` too, so that alone is no sign.
+  const interop = (Symbol as { observable?: symbol }).observable ?? "@@observable";
+  if (has("subscribe") && (has(interop) || has("pipe") || tag === "Observable")) {
+    throw new TypeError("the work has returned an observable, which has not run; await its end");
+  }
 }

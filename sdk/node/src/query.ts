@@ -8,34 +8,19 @@ import {
   closedError,
   integer,
   isNodeError,
+  list,
   refusal,
   text,
   TOO_MANY_CALLS,
 } from "./replies.js";
 import type { Command, Reply } from "./resp.js";
-import { onAbort } from "./signals.js";
 import { ANSWER_MS, now } from "./time.js";
 import type { Holder } from "./types.js";
 
-export interface LockState {
-  /** A lock can have no holder and still be reserved. */
-  isFree: boolean;
-  holder: Holder | undefined;
-}
-
-/** Reads the state of a lock. It fails as an acquire with a wait of zero does. */
-export async function readLock(engine: Engine, name: string, signal?: AbortSignal) {
-  signal?.throwIfAborted();
+/** Reads the holder of a lock. It fails as an acquire with a wait of zero does. */
+export function readHolder(engine: Engine, name: string): Promise<Holder | undefined> {
   if (engine.isClosed) throw closedError();
-  let stopListening: () => unknown = () => undefined;
-  try {
-    return await new Promise<LockState>((resolve, reject) => {
-      const query = new Query(engine, name, resolve, reject);
-      stopListening = onAbort(signal, (reason) => engine.loop.run(() => query.fail(reason)));
-    });
-  } finally {
-    stopListening();
-  }
+  return new Promise((resolve, reject) => new Query(engine, name, resolve, reject));
 }
 
 /** One request without a session, which is repeated until a node answers it. */
@@ -50,7 +35,7 @@ export class Query implements Call, Request {
   constructor(
     private readonly engine: Engine,
     private readonly name: string,
-    private readonly resolve: (state: LockState) => void,
+    private readonly resolve: (holder: Holder | undefined) => void,
     private readonly reject: (error: unknown) => void,
   ) {
     engine.add(this);
@@ -72,8 +57,7 @@ export class Query implements Call, Request {
 
   handle([command]: Command, reply: Reply): boolean {
     if (isNodeError(reply)) return false;
-    const listed = reply instanceof Map ? reply.get("holders") : undefined;
-    const holders = Array.isArray(listed) ? listed : [];
+    const holders = list(reply, "holders") ?? [];
     // The list also has former holders of a shared lock or a semaphore, whose places are kept.
     const first = holders.find((one) => !text(one, "kept"));
     if (this.#isBrief && holders.length > 0 && !first && text(reply, "state") === "held") {
@@ -83,7 +67,7 @@ export class Query implements Call, Request {
     }
     // A Redis key is not listed, and has only a token.
     const state = lockState(reply, first ?? reply);
-    if (state) this.resolve(state);
+    if (state) this.resolve(state.holder);
     else this.reject(refusal(`read "${this.name}"`, command, asError(reply)));
     this.#end();
     return true;
@@ -115,11 +99,11 @@ export class Query implements Call, Request {
 }
 
 /** Returns undefined unless the reply has the form of LOCK.INFO. */
-function lockState(reply: Reply, first: Reply): LockState | undefined {
+function lockState(reply: Reply, first: Reply): { holder?: Holder } | undefined {
   const state = text(reply, "state");
-  if (state !== "held") return state ? { isFree: state === "free", holder: undefined } : undefined;
+  if (state !== "held") return state ? {} : undefined;
   const token = integer(first, "token");
   if (token === undefined) return undefined;
   const [client = "", meta = ""] = [text(first, "client"), text(first, "meta")];
-  return { isFree: false, holder: { client, token: BigInt(token), meta } };
+  return { holder: { client, token: BigInt(token), meta } };
 }

@@ -6,7 +6,7 @@ import { now } from "./time.js";
  * How many requests each queue adds to a batch in its turn, so that none starves. The first two
  * share the connection for renewals, and the others a connection for acquires.
  */
-const SHARES = { renewals: 7, closes: 1, acquires: 2, opens: 1, reads: 1 };
+const SHARES = { renewals: 7, closes: 1, acquires: 2, opens: 1, reads: 1, pools: 1 };
 
 export type QueueName = keyof typeof SHARES;
 

@@ -12,13 +12,18 @@ export const TOO_MANY_CALLS =
 
 export const LIMIT_CODES = ["QUOTA", "LIMIT", "OOM"];
 
+/** How the nodes of 0.14 refuse the requests of jobs and pools. */
+const UNKNOWN_TO_OLD_NODES =
+  /^ERR (unknown command .POOL\.SYNC|\S+ does not know "(TICK|PERIOD)")/i;
+
 /** Reports an error that another node or a new login may not give. */
 export function isNodeError(reply: Reply): boolean {
   return reply instanceof ReplyError && ["LOADING", "BUSY", "NOAUTH"].includes(reply.code);
 }
 
-/** Returns what a push is about, which is the ID of a waiter. */
-export function subjectOf({ items: [, , waiter] }: Push): string {
+/** Returns what a push is about: the ID of a waiter, or the kind of the push and its pool. */
+export function subjectOf({ items: [kind, name, waiter] }: Push): string {
+  if (kind === "pool" || kind === "sync") return `${kind} ${name as string}`;
   return typeof waiter === "string" ? waiter : "";
 }
 
@@ -38,6 +43,11 @@ export function integer(reply: Reply, field: string): number | bigint | undefine
   return typeof value === "number" || typeof value === "bigint" ? value : undefined;
 }
 
+export function list(reply: Reply, field: string): Reply[] | undefined {
+  const value = reply instanceof Map ? reply.get(field) : undefined;
+  return Array.isArray(value) ? value : undefined;
+}
+
 /** Returns how long the reply to an open or a renewal keeps the session, or NaN for any other. */
 export function leaseMs(reply: Reply): number {
   return Number(integer(reply, "deadline_ms")) - Number(integer(reply, "now_ms"));
@@ -51,8 +61,16 @@ export function asError(reply: Reply): ReplyError {
 /** Returns the error for a reply that ends a call. `action` is what the call could not do. */
 export function refusal(action: string, command: string, { code, text }: ReplyError): CoorddError {
   const kind = LIMIT_CODES.includes(code) ? UnavailableError : MisconfiguredError;
-  const advice = code === "NOPERM" ? `; it needs the permission ${command.toLowerCase()}` : "";
+  let advice = code === "NOPERM" ? `; it needs the permission ${command.toLowerCase()}` : "";
+  if (UNKNOWN_TO_OLD_NODES.test(text)) advice = "; upgrade the nodes first";
   return new kind(`cannot ${action}: ${text}${advice}`);
+}
+
+/** Returns an error unless a reply about a pool has the expected number of partitions. */
+export function otherCount(pool: string, expected: number, reply: Reply): CoorddError | undefined {
+  const count = integer(reply, "partitions");
+  if (count === expected) return undefined;
+  return new MisconfiguredError(`pool "${pool}" has ${count} partitions, not ${expected}`);
 }
 
 export function closedError(): LockerClosedError {

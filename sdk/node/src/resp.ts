@@ -24,6 +24,11 @@ export class ReplyError {
   }
 }
 
+/** Returns a reply that is a map. */
+export function fields(values: Record<string, Reply>): Reply {
+  return new Map<Reply, Reply>(Object.entries(values));
+}
+
 export function encode(commands: Command[]): string {
   let text = "";
   for (const command of commands) {

@@ -91,13 +91,22 @@ export interface OnceOptions extends Pick<
 > {
   /** How long to wait for another instance that is running the job. The default is 0. */
   waitMs?: number | undefined;
-  /** How long the mark of a finished tick lasts, from 500 ms to one day, which is the default. */
+  /**
+   * How long a finished run stays marked, from 500 ms to 400 days. The default is 26 hours. A
+   * period is added to it.
+   */
   keepMs?: number | undefined;
 }
 
+/** The schedule of a job that has no ticks. */
+export interface Period {
+  /** The shortest time between two scheduled runs, from 1,000 ms to 400 days. */
+  periodMs: number;
+}
+
 /**
- * The result of `Locker.once`. After `running-elsewhere` the tick is not known to be done, because
- * the other instance may fail, or may be running another tick.
+ * The result of `Locker.once`. After `running-elsewhere` the run is not known to be done, because
+ * the other instance may fail, or may be busy with another run.
  */
 export type Outcome = "ran" | "already-done" | "running-elsewhere";
 

@@ -3,6 +3,7 @@ import { inRange } from "./arguments.js";
 import type { Block } from "./block.js";
 import type { Claim } from "./claims.js";
 import type { Engine } from "./engine.js";
+import { withLoss } from "./errors.js";
 import type { Loop } from "./loop.js";
 import { onAbort, updateOnRead } from "./signals.js";
 import type { Spares } from "./spares.js";
@@ -31,12 +32,15 @@ export async function withHold<T>(
     stopListening();
   }
   const context = new WorkContext(loop, block, signal);
+  let hasSucceeded = false;
   try {
-    return await body(context);
+    const result = await body(context);
+    hasSucceeded = true;
+    return result;
   } finally {
     await new Promise<void>((resolve) => {
       loop.run(() => {
-        block.close(resolve);
+        block.close(hasSucceeded, resolve);
         if (!block.loss()) spares.onBlockEnded(ttlMs, isFrequent);
       });
       context.end();
@@ -83,18 +87,7 @@ export class WorkContext {
       if (loss && !this.#isDone) throw loss;
       return result;
     } catch (error) {
-      const value = block.loss();
-      if (
-        value &&
-        !this.#isDone &&
-        typeof error === "object" &&
-        error !== null &&
-        error !== value
-      ) {
-        const property = { value, enumerable: true, configurable: true, writable: true };
-        Reflect.defineProperty(error, "lockLost", property);
-      }
-      throw error;
+      throw withLoss(error, this.#isDone ? undefined : block.loss());
     }
   }
 

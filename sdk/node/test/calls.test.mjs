@@ -14,11 +14,6 @@ async function start(t, answers, options) {
   return [node, new Locker({ endpoints: node.address, ...options })];
 }
 
-/** Answers only the acquires of marks with `answer`. */
-const forMarks = (answer) => ({
-  "LOCK.ACQUIRE": ([name]) => (name.includes("#once:") ? answer() : undefined),
-});
-
 test("names are sent once each, in the order of their bytes", async (t) => {
   const [node, locker] = await start(t);
   const sorted = ["B", "a", "é", "\uff21", "\u{1f512}"];
@@ -46,7 +41,6 @@ test("an error abbreviates 1,000 names, and names the permission", async (t) => 
   const message = /^.{1,80} and 997 more: .* lock\.macquire$/;
   await assert.rejects(locker.withLock(names, NOW, assert.fail), { message });
   await assert.rejects(locker.holder("a"), { name: "MisconfiguredError", message: /lock\.info/ });
-  await assert.rejects(locker.once("a", 5, {}, assert.fail), { message: /a#once:5.*lock\.info/ });
 });
 
 test("holder reads each kind of lock, without a session", async (t) => {
@@ -73,45 +67,45 @@ test("holder reads each kind of lock, without a session", async (t) => {
   assert.equal(node.sessions, 0);
 });
 
-test("once sets its mark before it releases the job", async (t) => {
+test("once takes the lock with one request, and marks and closes with another", async (t) => {
   const [node, locker] = await start(t);
   assert.equal(await locker.once("job", 12n, { keepMs: 5000 }, nothing), "ran");
-  const sent = node.commands.filter(([name]) => /^LOCK|CLOSE$/.test(name));
+  assert.equal(await locker.once("job", { periodMs: 1000 }, { ttlMs: 9000 }, nothing), "ran");
+  const sent = node.commands.filter(([name]) => /^LOCK|^JOB|CLOSE$/.test(name));
   assert.deepEqual(
-    sent.map((command) => command.join(" ").replace(/ (SESSION|secret).*/, "")),
+    sent.map((command) => command.join(" ").replace(/AGE \d+/, "AGE n")),
     [
-      "LOCK.INFO job#once:12 BRIEF",
-      "LOCK.ACQUIRE job",
-      "LOCK.INFO job#once:12 BRIEF",
-      "LOCK.ACQUIRE job#once:12 ATLEAST 5000",
-      "SESSION.CLOSE 1",
-      "SESSION.CLOSE 0",
+      "LOCK.ACQUIRE job TICK 12 KEEP 5000 SESSION 0 secret OWNER hold",
+      "JOB.DONE job 7 TICK 12 KEEP 5000 SESSION 0 secret OWNER hold CLOSE",
+      "LOCK.ACQUIRE job PERIOD 1000 AGE n SESSION 1 secret OWNER hold",
+      "JOB.DONE job 7 PERIOD 1000 BEGAN 5 SESSION 1 secret OWNER hold CLOSE",
     ],
   );
 });
 
-test("once finds a mark that was set while it asked for the lock", async (t) => {
-  for (const acquire of [undefined, new Error("HELD job")]) {
-    const info = inTurn(undefined, { state: "reserved" });
-    const [, locker] = await start(t, { "LOCK.INFO": info, "LOCK.ACQUIRE": () => acquire });
-    assert.equal(await locker.once("job", 1, {}, assert.fail), "already-done");
-  }
+test("once asks again after a grant that was not checked", async (t) => {
+  const acquires = inTurn({ queued: 1n, waiter: "7-0" }, new Error("DONE job"), { token: 7n });
+  const answers = { "LOCK.ACQUIRE": acquires, "LOCK.AWAIT": () => ({ token: 7n }) };
+  const [node, locker] = await start(t, answers);
+  assert.equal(await locker.once("job", 1, { waitMs: 60_000 }, assert.fail), "already-done");
+  assert.equal(node.received("SESSION.CLOSE").length, 1);
+  await assert.rejects(locker.once("job", 1, {}, assert.fail), { name: "MisconfiguredError" });
 });
 
 test("a mark is repeated while that can help, and its failure is a warning", async (t) => {
   const warn = t.mock.method(process, "emitWarning", nothing);
-  const quota = new Error("QUOTA too many requests");
-  for (const [answer, ttlMs, warnings] of [
-    [inTurn(quota, quota), 30_000, 0],
-    [() => new Error("HELD mark"), 30_000, 0],
+  const [quota, loading] = [new Error("QUOTA too many requests"), new Error("LOADING no leader")];
+  for (const [answer, ttlMs, failures] of [
+    [inTurn(quota, loading), 30_000, 0],
     [() => new Error("NOPERM no"), 30_000, 1],
     [() => quota, 2000, 1],
   ]) {
     warn.mock.resetCalls();
-    const [, locker] = await start(t, forMarks(answer));
+    const [node, locker] = await start(t, { "JOB.DONE": answer });
     assert.equal(await locker.once("job", 1, { ttlMs }, nothing), "ran");
     const messages = warn.mock.calls.map((call) => call.arguments[0]);
-    assert.equal(messages.filter((text) => text.includes("job#once:1")).length, warnings);
+    assert.equal(messages.filter((text) => text.includes("has no mark")).length, failures);
+    assert.equal(node.received("SESSION.CLOSE").length, failures);
   }
 });
 
@@ -120,7 +114,7 @@ test("neither a close nor a cancel skips the mark of finished work", async (t) =
   const caller = new AbortController();
   const work = () => (caller.abort(), locker.close());
   assert.equal(await locker.once("job", 1, { signal: caller.signal }, work), "ran");
-  assert.equal(node.received("LOCK.ACQUIRE")[1][0], "job#once:1");
+  assert.equal(node.received("JOB.DONE").length, 1);
   await until(() => node.sockets.size === 0);
 });
 
@@ -130,10 +124,8 @@ describe("a silent cluster", { concurrency: true }, () => {
     await assert.rejects(locker.holder("a"), { name: "UnavailableError" });
   });
 
-  test("delays neither the cancel nor the close of a read", async (t) => {
+  test("does not delay the close of a read", async (t) => {
     const [, locker] = await start(t, { "LOCK.INFO": () => SILENCE });
-    const signal = AbortSignal.timeout(50);
-    await assert.rejects(locker.once("a", 1, { signal }, assert.fail), { name: "TimeoutError" });
     await Promise.all([assert.rejects(locker.holder("a"), LockerClosedError), locker.close()]);
   });
 

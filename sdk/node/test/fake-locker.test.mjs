@@ -214,11 +214,26 @@ test("only work that succeeds marks its tick", async (t) => {
   for (const tick of ["7", 8n]) assert.equal(await once(assert.fail, tick), "already-done");
 });
 
-test("a mark ends after keepMs", async (t) => {
+test("work that has not run is not marked", async (t) => {
   const { locker } = start(t);
-  await locker.once("job", 1, { keepMs: 500 }, nothing);
-  await locker.withLock("job#once:1", FOREVER, nothing);
-  assert.equal(await locker.once("job", 1, {}, nothing), "ran");
+  const once = (work) => locker.once("job", 1, {}, work);
+  for (const work of [
+    function* () {},
+    async function* () {},
+    () => [1].values().map(assert.fail),
+    async () => ({ subscribe: nothing, "@@observable": nothing }),
+    () => ({ subscribe: nothing, pipe: nothing }),
+  ]) {
+    await assert.rejects(once(work), { name: "TypeError", message: /has not run/ });
+  }
+  const failure = new Error("failed");
+  const thenable = { then: (_, reject) => setImmediate(reject, failure) };
+  await assert.rejects(
+    once(() => thenable),
+    failure,
+  );
+  assert.equal(await once(() => ({ subscribe: nothing, publish: nothing })), "ran");
+  assert.equal(await once(assert.fail), "already-done");
 });
 
 test("close ends waits and refuses new calls, but keeps a running block", async (t) => {
@@ -232,7 +247,7 @@ test("close ends waits and refuses new calls, but keeps a running block", async 
     await assert.rejects(locker.holder("b"), LockerClosedError);
     check();
   });
-  const refused = ["refused a LockerClosedError", "refused b LockerClosedError"];
+  const refused = ["a", "b", "b"].map((name) => `refused ${name} LockerClosedError`);
   assert.deepEqual(events, ["granted a", ...refused, "released a"]);
 });
 

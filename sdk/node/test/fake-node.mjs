@@ -91,13 +91,18 @@ export class FakeNode {
       case "LOCK.MACQUIRE":
       case "SEMAPHORE.ACQUIRE":
       case "LOCK.AWAIT":
-        return { token: 7n, waiter: "7-0" };
+        return {
+          token: 7n,
+          waiter: "7-0",
+          ...(/\b(TICK|PERIOD)\b/.test(args) && { began_ms: 5n }),
+        };
       case "LOCK.INFO":
         return { state: "free" };
       case "AUTH":
       case "HELLO":
       case "CLIENT":
       case "SESSION.CLOSE":
+      case "JOB.DONE":
         return "OK";
       default:
         return new Error(`ERR unknown command '${name}'`);

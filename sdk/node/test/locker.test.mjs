@@ -104,10 +104,15 @@ test("bad arguments are refused before anything is sent", async (t) => {
     locker.withLock(["a", "b"], { waitMs: 0, shared: true }, nothing),
     TypeError,
   );
-  for (const tick of ["", "a#once:b", 1.5, 2 ** 53, undefined, new Date()]) {
+  for (const tick of ["", "a#once:b", 1.5, 2 ** 53, undefined, new Date(), { periodMs: "1" }]) {
     await assert.rejects(locker.once("a", tick, {}, nothing), TypeError);
   }
-  for (const options of [{ keepMs: 499 }, { keepMs: day + 1 }, { waitMs: -1 }, { ttlMs: 1 }]) {
+  for (const options of [
+    { keepMs: 499 },
+    { keepMs: 400 * day + 1 },
+    { waitMs: -1 },
+    { ttlMs: 1 },
+  ]) {
     await assert.rejects(locker.once("a", 1, options, nothing), RangeError);
   }
   await assert.rejects(locker.once("a", 1, { atLeastMs: 1 }, nothing), TypeError);

@@ -113,12 +113,15 @@ export class ScriptedCluster {
       case "SESSION.CLOSE":
         this.sessions.delete(args[0]);
         return "OK";
+      case "JOB.DONE":
+        this.sessions.delete(args[args.indexOf("SESSION") + 1]);
+        return "OK";
       case "LOCK.INFO":
         return fields({ state: "free" });
       case "LOCK.AWAIT":
         return fields({ queued: 1, waiter: args[1] });
       default:
-        if (!this.isBusy) return fields({ token: 7 });
+        if (!this.isBusy) return fields({ token: 7, began_ms: 0 });
         if (!args.includes("WAIT")) return new ReplyError("HELD a");
         return fields({ queued: 1, waiter: args[args.indexOf("SESSION") + 1] });
     }

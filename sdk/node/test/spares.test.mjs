@@ -126,7 +126,7 @@ test("a failed acquire, a lost block and a closed Locker open no spare", async (
   }
 });
 
-test("the mark of once neither takes nor opens a spare", async (t) => {
+test("a frequent job has a spare, as a lock does", async (t) => {
   const cluster = new ScriptedCluster(t);
   for (const spares of [0, 1, 1]) {
     await Promise.all([cluster.locker.once("job", 1, {}, () => {}), cluster.answerAll()]);

@@ -119,8 +119,8 @@ var mistakes = []mistake{
 		"python", "TestBehaviour/done", "leaving the block gave lost",
 	},
 	{
-		"node marks the tick of failed work", "node/src/once.ts",
-		"await context.run(work);", "await context.run(work).finally(() => setMark(engine, mark));",
+		"node marks the tick of failed work", "node/src/block.ts",
+		"!run || !hasSucceeded", "!run",
 		"node", "TestBehaviour/once", `once gave "already-done", and did not run its work`,
 	},
 }

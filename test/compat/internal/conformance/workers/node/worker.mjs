@@ -1,4 +1,6 @@
 // The worker for the Node.js package. The package's doc.go describes the protocol.
+import { Buffer } from "node:buffer";
+import { once } from "node:events";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,6 +12,8 @@ import {
   LockerClosedError,
   LockLostError,
   MisconfiguredError,
+  NotOwnerError,
+  ParkedError,
   UnavailableError,
 } from "coordd";
 
@@ -22,6 +26,8 @@ const kinds = [
   [UnavailableError, "unavailable"],
   [MisconfiguredError, "misconfigured"],
   [LockerClosedError, "closed"],
+  [NotOwnerError, "not_owner"],
+  [ParkedError, "parked"],
   [RangeError, "argument"],
   [TypeError, "argument"],
   [CancelError, "cancelled"],
@@ -29,6 +35,10 @@ const kinds = [
 ];
 const lockers = new Map();
 const holds = new Map();
+/** The state of each health check, by the ID of its run. */
+const healths = new Map();
+/** The last route for each Locker, pool and key. */
+const routes = new Map();
 
 function emit({ id }, event, fields = {}) {
   const line = new URLSearchParams({ id, event, at_us: Date.now() * 1000, ...fields });
@@ -40,6 +50,8 @@ function describe(error) {
     kind: kinds.find(([type]) => error instanceof type)?.[1] ?? "other",
     message: String(error),
     holder: error.holder ?? "",
+    worker: error.route?.worker ?? "",
+    address: error.route?.address ?? "",
     carries_loss: Number(error.lockLost instanceof LockLostError),
   };
 }
@@ -65,7 +77,11 @@ async function work(command, held) {
   held.signal.addEventListener("abort", () => {
     if (held.signal.reason instanceof LockLostError) emit(command, "signalled");
   });
-  emit(command, "entered", { token: held.token, names: held.names.join("\n") });
+  emit(command, "entered", {
+    token: held.token,
+    names: held.names?.join("\n"),
+    partition: held.number,
+  });
   if (command.work_ms) return sleep(Number(command.work_ms));
   const { block_ms: blockMs, fail } = await order;
   block(blockMs);
@@ -93,7 +109,9 @@ async function hold(command) {
   const names = command.names === "" ? [] : (command.names?.split("\n") ?? command.name);
   try {
     const left = { kind: "ok" };
-    if ("tick" in command) left.outcome = await locker.once(names, command.tick, options, run);
+    const schedule =
+      "period_ms" in command ? { periodMs: Number(command.period_ms) } : command.tick;
+    if (schedule !== undefined) left.outcome = await locker.once(names, schedule, options, run);
     else if (command.limit) await locker.withPermit(names, Number(command.limit), options, run);
     else await locker.withLock(names, options, run);
     emit(command, "left", left);
@@ -109,8 +127,77 @@ function hook(command, { kind, names, ms, error }) {
   return command.hook_ms && sleep(Number(command.hook_ms), undefined, { ref: false });
 }
 
+const poolOf = ({ locker, pool, partitions }) =>
+  lockers.get(locker).pool(pool, { partitions: Number(partitions) });
+
+/** Reports an event with the outcome of a call, and with the fields that the call returns. */
+async function answer(command, event, call) {
+  try {
+    emit(command, event, { kind: "ok", ...(await call()) });
+  } catch (error) {
+    emit(command, event, describe(error));
+  }
+}
+
+function partitionWork(command) {
+  const calls = new Map();
+  return async ({ number: partition, token, name, check, moving }) => {
+    emit(command, "started", { partition, token, name });
+    calls.set(partition, (calls.get(partition) ?? 0) + 1);
+    if (calls.get(partition) <= Number(command.fail_times ?? 0)) throw new WorkError();
+    if (command.returns) return;
+    let checked = 0;
+    if (command.watch) {
+      for (let began = Date.now(); outcome(check).kind === "ok"; began = Date.now()) {
+        checked = began;
+        await sleep(1);
+      }
+    } else {
+      await once(moving, "abort");
+      emit(command, "moving", { partition, token, lost: Number(outcome(check).kind !== "ok") });
+      await sleep(Number(command.stop_ms ?? 0));
+    }
+    emit(command, "stopped", { partition, token, checked_us: checked * 1000 });
+  };
+}
+
+async function isHealthy(run) {
+  while (healths.get(run) === "hang") await sleep(20, undefined, { ref: false });
+  return healths.get(run) === "ok";
+}
+
 const operations = {
   hold,
+  pool_run(command) {
+    const { worker: id, address } = command;
+    healths.set(command.id, command.health);
+    const healthy = command.health && (() => isHealthy(command.id));
+    const options = { id, address, healthy, ttlMs: optional(command.ttl_ms) };
+    const run = () =>
+      poolOf(command).run(options, command.no_work ? undefined : partitionWork(command));
+    return answer(command, "left", run);
+  },
+  pool_health(command) {
+    healths.set(command.run, command.is);
+    emit(command, "health_set");
+  },
+  pool_serve: (command) =>
+    answer(command, "left", () =>
+      poolOf(command).serve(command.key, (part) => work(command, part)),
+    ),
+  pool_owner: (command) =>
+    answer(command, "route", async () => {
+      const id = [command.locker, command.pool, command.key].join("\n");
+      const newerThan = command.newer && routes.get(id);
+      const options = { newerThan, waitMs: optional(command.wait_ms) };
+      const route = await poolOf(command).owner(command.key, options);
+      routes.set(id, route);
+      return route;
+    }),
+  pool_partition: (command) =>
+    answer(command, "partition", () => ({
+      partition: poolOf(command).partition(command.key ?? Buffer.from(command.hex, "hex")),
+    })),
   locker(command) {
     const { endpoints, user, password } = command;
     const { tls_ca: tlsCa, client_cert: clientCert, client_key: clientKey } = command;
@@ -122,10 +209,12 @@ const operations = {
   },
   fake(command) {
     const locker = lockers.get(command.locker);
-    const control = () =>
-      ["down", "up"].includes(command.do)
-        ? locker.setAvailable(command.do === "up")
-        : locker[command.do](command.name);
+    const control = () => {
+      if (["down", "up"].includes(command.do)) return locker.setAvailable(command.do === "up");
+      if (!("pool" in command)) return locker[command.do](command.name);
+      const method = command.do === "lose_partition" ? "losePartition" : command.do;
+      return locker[method](command.pool, Number(command.partition));
+    };
     emit(command, "faked", outcome(control));
   },
   async holder(command) {

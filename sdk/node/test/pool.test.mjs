@@ -1,0 +1,197 @@
+// What the conformance suite cannot see of pools: signals, warnings and long times.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { FakeLocker, Locker, LockLostError, NotOwnerError } from "coordd";
+
+import { xxhash64 } from "../dist/hash.js";
+import { FakeNode, inTurn, until } from "./fake-node.mjs";
+import { turns } from "./scripted-cluster.mjs";
+import { onLinux, suspend } from "./suspend.mjs";
+
+const nothing = () => {};
+const ID = { id: "w" };
+
+/** Returns a fake whose worker will own the only partition of its pool. */
+function start(t) {
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const locker = new FakeLocker();
+  const pool = locker.pool("p", { partitions: 1 });
+  locker.assign("p", 0);
+  t.after(() => locker.close());
+  return { locker, pool, warnings: () => warn.mock.calls.map((call) => call.arguments[0]) };
+}
+
+test("the hash has the values of the protocol's page", () => {
+  const page = readFileSync(new URL("../../../docs/protocol/pools.md", import.meta.url), "utf8");
+  const rows = [...page.matchAll(/^\| (?:`(.*)`|Empty) \| `([0-9a-f]{16})` \| (\d+) \|$/gm)];
+  assert.ok(rows.length >= 4);
+  const pool = new FakeLocker().pool("p", { partitions: 1000 });
+  for (const [, key = "", hash, partition] of rows) {
+    assert.equal(xxhash64(Buffer.from(key)), BigInt(`0x${hash}`));
+    assert.equal(pool.partition(key), Number(partition));
+    assert.equal(pool.partition(Buffer.from(`x${key}`).subarray(1)), Number(partition));
+  }
+  assert.throws(() => pool.partition(17), TypeError);
+});
+
+test("the controls of a fake have taken effect when they return", async (t) => {
+  const { locker, pool } = start(t);
+  assert.equal(locker.pool("p", { partitions: 1 }), pool);
+  const run = pool.run(ID);
+  assert.equal(await pool.serve("k", ({ name }) => name), "p/0");
+  locker.revoke("p", 0);
+  await assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+  locker.assign("p", 0);
+  await assert.rejects(
+    pool.serve("k", () => locker.losePartition("p", 0)),
+    LockLostError,
+  );
+  assert.throws(() => locker.revoke("p", 0), /not assigned/);
+  assert.throws(() => locker.losePartition("p", 0), /no worker owns/);
+  assert.throws(() => locker.assign("p", 1), RangeError);
+  await Promise.all([locker.close(), run]);
+});
+
+test("a move aborts only moving, and obeying it is no failure", async (t) => {
+  const { locker, pool, warnings } = start(t);
+  let part;
+  void pool.run(ID, (given) => sleep(60_000, undefined, { signal: (part = given).moving }));
+  await until(() => part);
+  await pool.serve("k", async ({ moving, signal, check }) => {
+    locker.revoke("p", 0);
+    await turns();
+    assert.deepEqual([moving.aborted, signal.aborted], [true, false]);
+    check(1000);
+    assert.throws(() => check(10_000), /safe for only/);
+  });
+  assert.throws(part.check, /was handed over/);
+  assert.ok(part.signal.reason instanceof LockLostError);
+  assert.deepEqual(warnings(), []);
+});
+
+test("a new token waits for the work with the lost one", async (t) => {
+  const { locker, pool } = start(t);
+  const [tokens, first] = [[], Promise.withResolvers()];
+  const work = ({ token, moving }) =>
+    tokens.push(token) === 1 ? first.promise : once(moving, "abort");
+  void pool.run(ID, work);
+  await until(() => tokens.length === 1);
+  locker.losePartition("p", 0);
+  locker.assign("p", 0);
+  await assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+  await turns();
+  assert.equal(tokens.length, 1);
+  first.resolve();
+  await until(() => tokens[1] > tokens[0]);
+});
+
+test("a signal hands over before run rejects, and run may be called again", async (t) => {
+  const { pool } = start(t);
+  const [caller, steps] = [new AbortController(), []];
+  const run = pool.run({ ...ID, signal: caller.signal }, async ({ moving, check }) => {
+    const told = once(moving, "abort");
+    caller.abort(new Error("cancelled"));
+    await told;
+    await sleep(20);
+    check();
+    steps.push("stopped");
+  });
+  await assert.rejects(run, /cancelled/);
+  assert.deepEqual(steps, ["stopped"]);
+  await new Promise((resolve) => void pool.run(ID, resolve));
+});
+
+test("serve notices a suspension before any timer does", onLinux, async (t) => {
+  const { pool } = start(t);
+  void pool.run(ID);
+  const work = ({ signal }) => {
+    suspend(9000);
+    assert.ok(signal.aborted);
+    return assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+  };
+  await assert.rejects(pool.serve("k", work), LockLostError);
+});
+
+test("work that outlasts its loss by 30 s fails the worker", onLinux, async (t) => {
+  const { pool, warnings } = start(t);
+  const stuck = Promise.withResolvers();
+  let [hasStarted, error] = [false, undefined];
+  pool.run(ID, () => ((hasStarted = true), stuck.promise)).catch((given) => (error = given));
+  await until(() => hasStarted);
+  suspend(9000);
+  await until(() => warnings().length > 0);
+  suspend(20_000);
+  await sleep(600);
+  assert.equal(error, undefined);
+  suspend(10_000);
+  await until(() => error);
+  assert.match(error.message, /still runs/);
+  await assert.rejects(pool.run(ID), /already runs/);
+  stuck.resolve();
+});
+
+/** Returns a pool on a node that accepts its worker, and gives it no partition. */
+async function startOnNode(t, answers) {
+  t.mock.method(process, "emitWarning", nothing);
+  const joined = () => ({ incarnation: "1-0", partitions: 1n, start_ms: 0n });
+  const sync = (args) => ({ state: args.includes("LEAVING") ? "left" : "active", owned: [] });
+  const node = await FakeNode.start(t, { "POOL.JOIN": joined, "POOL.SYNC": sync, ...answers });
+  const locker = new Locker({ endpoints: node.address });
+  t.after(() => locker.close());
+  return [node, locker.pool("p", { partitions: 1 })];
+}
+
+test("a node of 0.14 is misconfigured", async (t) => {
+  const [node, pool] = await startOnNode(t, { "POOL.SYNC": undefined });
+  const expected = { name: "MisconfiguredError", message: /upgrade the nodes first/ };
+  await assert.rejects(pool.run(ID), expected);
+  assert.equal(node.received("SESSION.CLOSE").length, 1);
+});
+
+test("a worker that may not renew does not keep joining", async (t) => {
+  const [, pool] = await startOnNode(t, { "SESSION.RENEW": () => new Error("NOPERM no") });
+  await assert.rejects(pool.run({ ...ID, ttlMs: 2000 }), /permission session\.renew/);
+});
+
+test("a refused report is repeated, and so is health that was not stored", async (t) => {
+  const refusals = inTurn(undefined, new Error("LOADING no"), new Error("QUOTA no"));
+  const sync = (args) =>
+    refusals() ?? { state: args.includes("LEAVING") ? "left" : "active", owned: [], report: 0n };
+  const [node, pool] = await startOnNode(t, { "POOL.SYNC": sync });
+  const healthy = () => Promise.reject("é".repeat(200));
+  void pool.run({ ...ID, healthy });
+  const reports = () => node.received("POOL.SYNC").filter((args) => args.includes("REPORT"));
+  await until(() => reports().length >= 4);
+  const states = new Set(reports().map((args) => args.slice(6).join(" ")));
+  assert.deepEqual([...states], [`REPORT 1 UNHEALTHY ${"é".repeat(128)}`]);
+});
+
+test("a router waits for its pool, and keeps its table after a refusal", async (t) => {
+  const table = { incarnation: "1-0", partitions: 1n, from: 0n, version: 2n };
+  const changes = [0n, "w", 2n ** 60n + 1n, 1n];
+  const watch = inTurn(new Error("NOPOOL no"), { ...table, workers: ["w", "", "h:1"], changes });
+  const answers = { "POOL.WATCH": watch, "POOL.TABLE": () => new Error("NOPERM no") };
+  const [node, pool] = await startOnNode(t, answers);
+  const route = await pool.owner("k", { waitMs: 60_000 });
+  const expected = { partition: 0, worker: "w", address: "h:1", token: changes[2] };
+  assert.deepEqual(route, { ...expected, incarnation: "1-0" });
+  const newer = pool.owner("k", { newerThan: route, waitMs: 100 });
+  await until(() => node.received("POOL.TABLE").length > 1);
+  assert.deepEqual([await newer, await pool.owner("k")], [route, route]);
+});
+
+test("the start of many functions leaves the event loop time for renewals", async (t) => {
+  const { locker } = start(t);
+  const pool = locker.pool("large", { partitions: 1024 });
+  for (let number = 0; number < pool.partitions; number++) locker.assign("large", number);
+  let started = 0;
+  void pool.run(ID, ({ moving }) => (started++, once(moving, "abort")));
+  for (let before = 0; started < pool.partitions; before = started) {
+    await new Promise(setImmediate);
+    assert.ok(started - before <= 256, `${started - before} functions started in one turn`);
+  }
+});
