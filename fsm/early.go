@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // A session may agree to an early end: a leader that has a reason - gossip says that its process is gone - may end it before its TTL has passed. The reason itself never gets here, since no
 // two nodes hear the same gossip. What the machine judges is the silence: how long ago the session was renewed, which is its deadline without its TTL, and whether that renewal is still the
@@ -37,6 +40,9 @@ func (e *effects) endEarly(op command.SessionEndEarly) command.Reply {
 		return s.endedEarly(op.Session, false, "it has been renewed since")
 	case s.now < op.Renewed.Add(silence):
 		return s.endedEarly(op.Session, false, "it has not been silent for as long as it agreed to")
+	}
+	if s.atLeast(versions.Jobs) && !s.followsOutage(session) {
+		s.noteCrash(op.Session, op.Renewed)
 	}
 	e.endSession(op.Session, session, ReasonEndedEarly)
 	e.giveBack(op.Session, command.ExpireSlice)

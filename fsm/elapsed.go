@@ -31,6 +31,7 @@ func (e *effects) setOutages(op command.Outages) command.Reply {
 
 func (s *state) raiseOutages(total int64) {
 	if total = min(total, maxClockOffset); total > s.outages {
+		s.noteOutage(total - s.outages)
 		s.outageTotal.Put(none{}, total)
 	}
 }

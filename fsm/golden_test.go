@@ -156,6 +156,7 @@ func goldenLog(t *testing.T) []byte {
 	s.seal(command.HoldRelease{
 		Name: "golden:cron", Hold: command.HoldRef{Waiter: command.WaiterID{Index: s.index}},
 	})
+	s.fillFailureTables()
 	s.fillPolicyTables()
 	s.fillMoveTable()
 	s.fillJobTables()

@@ -78,11 +78,7 @@ func (v *view) check(op command.HoldCheck) command.Reply {
 func (v *view) checkOne(one command.Check) command.Reply {
 	key := keyOf(command.Name{Key: one.Name})
 	record := v.look(key.name())
-	mode, asked := "", textOf(one.Hold.Token)
-	if !one.Hold.Waiter.IsZero() {
-		asked = one.Hold.Waiter.String()
-	}
-	valid, deadline := false, command.Instant(0)
+	mode, valid, deadline := "", false, command.Instant(0)
 	lock := v.s.lock(key)
 	switch record.side() {
 	case holdingString:
@@ -99,9 +95,24 @@ func (v *view) checkOne(one command.Check) command.Reply {
 			valid = !ended
 		}
 	}
+	if !valid {
+		if reply, isPartition := v.checkPartition(one, record.token); isPartition {
+			return reply
+		}
+	}
 	remaining := int64(0)
 	if valid && deadline != 0 {
 		remaining = max(1, int64(deadline-v.clock))
+	}
+	return v.checkReply(one, record, mode, valid, remaining)
+}
+
+func (v *view) checkReply(
+	one command.Check, record nameRecord, mode string, valid bool, remaining int64,
+) command.Reply {
+	asked := textOf(one.Hold.Token)
+	if !one.Hold.Waiter.IsZero() {
+		asked = one.Hold.Waiter.String()
 	}
 	return command.Map(
 		text("name"), text(one.Name),

@@ -54,12 +54,18 @@ func (p *pool) settle() {
 			lost = append(lost, id)
 		}
 	}
+	withoutGrace := p.noteEnds(lost)
 	if len(lost)+len(over) > 0 {
 		p.free(slices.Concat(lost, over)...) // in one walk, however many there are
 	}
 	orphans := len(over) > 0
 	for _, id := range lost {
 		orphans = p.lose(id) || orphans
+	}
+	for _, id := range withoutGrace {
+		if _, reserved := p.worker(id); reserved {
+			over, orphans = append(over, id), true
+		}
 	}
 	for _, id := range over {
 		p.dismiss(id, "expired")
@@ -137,6 +143,7 @@ func (p *pool) setWorker(id string, w workerRecord) {
 func (p *pool) removeWorker(id string) {
 	p.unlinkWorker(id)
 	p.setStarting(id, false)
+	p.forgetCondition(id)
 	p.e.m.state.workers.Remove(workerKey{p.name, id})
 	p.record.staffed = p.change()
 }

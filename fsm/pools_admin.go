@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -138,6 +139,9 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 		s.pins.Remove(pinned)
 	}
 	p.removeLoads()
+	if s.atLeast(versions.Jobs) {
+		s.removeFailures(op.Pool)
+	}
 	s.policies.Remove(op.Pool)
 	s.targets.Remove(op.Pool)
 	s.poolsWait.Remove(op.Pool)

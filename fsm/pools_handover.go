@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
@@ -16,14 +18,17 @@ func (p *pool) retargetAll() {
 
 // retargetOrphans shares out at once what has lost its target, among those who have their part already: who joined meanwhile, and new weights, go on waiting
 // for quiet. When nobody is left but newcomers, they wait no longer.
-func (p *pool) retargetOrphans() {
+//
+// The workers named by leftOut lose their shares too.
+func (p *pool) retargetOrphans(leftOut ...string) {
+	p.reviewWaits() // so that lateStarters has those whose wait was just dropped
 	target := p.target()
 	if target.Len() == 0 {
 		return // nothing has a target yet, so nothing has lost one
 	}
 	var members []ring.Member
 	for _, m := range target.Members() {
-		if w, ok := p.worker(m.ID); ok && w.state != workerLeaving {
+		if w, ok := p.worker(m.ID); ok && w.state != workerLeaving && !slices.Contains(leftOut, m.ID) {
 			members = append(members, m)
 		}
 	}
@@ -46,7 +51,7 @@ func (p *pool) pins() (pins []ring.Pin) {
 
 func (p *pool) retarget(members []ring.Member) {
 	s := p.e.m.state
-	next, err := p.nextTarget(members, p.pins())
+	next, err := p.nextTarget(members, p.spreadSuspects(members, p.pins()))
 	if err != nil {
 		return // limits were checked when workers joined and pins were set; the old target stays a target
 	}
@@ -59,6 +64,7 @@ func (p *pool) retarget(members []ring.Member) {
 // advance brings what is nearer to what should be. It is the only place that makes an owner, and only of a partition that has none: free ones go to their
 // targets, those that are with others are asked back, so many at once as may be, and leavers that own nothing are gone.
 func (p *pool) advance() {
+	nextReview := p.review()
 	p.endOverdueShares()
 	p.reviewProvisionalShares()
 	s := p.e.m.state
@@ -73,10 +79,15 @@ func (p *pool) advance() {
 	ids := idsBySlot(target)
 	awaited, substitute := p.awaitedSlots(len(ids)), p.substitutes(target)
 	waited := p.waitedLeavers(crew, awaited)
+	withheld, granted := p.withheld(), false
 	for partition := range target.Partitions() {
 		part := p.part(partition)
 		slot := target.OwnerOf(partition)
 		switch {
+		case withheld != nil && withheld[partition]:
+			if part.owner != "" {
+				p.drainWithheld(partition, part, &workers[crew.number[part.owner]])
+			}
 		case part.owner == "":
 			if slot == ring.None || !crew.takes[slot] {
 				continue
@@ -90,6 +101,7 @@ func (p *pool) advance() {
 			}
 			p.setPart(partition, partRecord{owner: ids[slot], token: s.token()})
 			p.observe(PoolGrant, 1, 0)
+			granted = true
 			workers[crew.bySlot[slot]].owned++
 		case slot != ring.None && part.owner == ids[slot]:
 			workers[crew.bySlot[slot]].owned++
@@ -110,7 +122,10 @@ func (p *pool) advance() {
 		}
 	}
 	waiting, owners = p.postponeMoves(waiting, owners, crew, keeping)
-	p.beginMoves(waiting, owners, workers)
+	if granted {
+		p.markGrants()
+	}
+	p.beginMoves(waiting, owners, workers, earlierOf(nextReview, p.reviewBlame()))
 	for number, id := range crew.ids {
 		if w, _ := p.worker(id); w.state == workerLeaving && workers[number].owned == 0 {
 			p.removeWorker(id)
@@ -224,7 +239,7 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 	if problem != nil {
 		return *problem
 	}
-	released := 0
+	var released []uint32
 	for _, r := range op.Releases {
 		if r.Partition >= p.record.partitions {
 			continue
@@ -232,17 +247,18 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 		part := p.part(int(r.Partition))
 		if part.owner == op.Member.Worker && part.token == r.Token {
 			p.setPart(int(r.Partition), partRecord{token: part.token})
-			released++
+			released = append(released, r.Partition)
 			if part.draining != 0 {
 				p.observe(PoolHandover, 1, e.m.state.now-part.draining)
 			}
 		}
 	}
-	if released > 0 {
+	if len(released) > 0 {
+		p.clearBlame(released...)
 		p.advance()
 	}
 	p.close()
-	return command.Map(text("released"), command.Integer(int64(released)), text("version"), command.Integer(int64(p.record.version)))
+	return command.Map(text("released"), command.Integer(int64(len(released))), text("version"), command.Integer(int64(p.record.version)))
 }
 
 // grantPools makes the grants of partitions that had to wait for this entry, before any of its commands.

@@ -150,6 +150,7 @@ func (p *pool) balanced(target *ring.Table) *ring.Table {
 	p.e.work.steps += target.Partitions()
 	next := target.Balance(s.loadsOf(p.name, p.record), ring.BalanceOptions{
 		Tolerance: int(s.policyOf(p.name).Tolerance), Pins: p.pins(),
+		Fixed: p.basicMembers(target),
 	})
 	if moves, _ := ring.Diff(target, next); len(moves) > 0 {
 		p.observe(PoolLoadMove, len(moves), 0)

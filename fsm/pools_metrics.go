@@ -52,6 +52,8 @@ type PoolStats struct {
 	CountImbalance, LoadImbalance float64
 	// Load is the reported load of all workers, in units of work per minute.
 	Load int64
+	// Failures counts what is wrong. Unowned leaves out the parked partitions.
+	Failures PoolFailures
 }
 
 // Pools describes every pool. It reads a copy of the state, so it does not delay Apply.
@@ -75,8 +77,9 @@ func (s *reader) poolStats(name string, record poolRecord) PoolStats {
 	stats := PoolStats{
 		Name: name, Partitions: int64(record.partitions), Unowned: n.free,
 		Moving: n.draining + n.waiting, Preparing: n.preparing, Draining: n.draining,
-		Overdue: n.overdue,
+		Overdue: n.overdue, Failures: s.poolFailures(name, n, s.now),
 	}
+	stats.Unowned -= stats.Failures.freeParked
 	for id, w := range s.workersOf(name) {
 		stats.Load += n.ofWorker[id].load
 		switch w.state {

@@ -62,8 +62,9 @@ func (p *pool) slotsAfterDrains(workers []ownerMoves) moveSlots {
 
 // beginMoves starts the preparations and drains for which there are slots. waiting lists the
 // partitions that must move, in rising order, and owners the numbers of their owners. A worker
-// drains at most half of what it owns, so that it has capacity left for the rest.
-func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves) {
+// drains at most half of what it owns, so that it has capacity left for the rest. The pool advances
+// again at nextReview at the latest, unless that is 0.
+func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves, nextReview command.Instant) {
 	delayed := len(waiting)
 	waiting, owners = p.warmUp(waiting, owners, workers)
 	slots := p.slotsAfterDrains(workers)
@@ -77,7 +78,7 @@ func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves) {
 			delayed--
 		}
 	}
-	next := p.nextShareDeadline()
+	next := earlierOf(p.nextShareDeadline(), nextReview)
 	for _, w := range workers {
 		if delayed > 0 && w.timeout != 0 && (next == 0 || w.timeout < next) {
 			next = w.timeout
@@ -88,6 +89,7 @@ func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves) {
 
 // newDrainTimeoutTable creates the table that has, for each pool with delayed moves, the instant at
 // which the next drain becomes overdue and frees its slot, or the share of a starting worker ends.
+// From versions.Jobs on, it may also be the instant at which a rule for failures is due.
 func newDrainTimeoutTable(j *table.Journal) *table.Map[string, command.Instant] {
 	return table.NewMap(j, 49, strings.Compare,
 		func(c *canonical.Coder, pool *string, at *command.Instant) {

@@ -159,6 +159,10 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 		reply.Elements = append(reply.Elements, policyFields(v.s.policyOf(name))...)
 		reply.Elements = append(reply.Elements, text("preparing"), command.Integer(n.preparing))
 	}
+	failures := v.s.atLeast(versions.Jobs)
+	if failures {
+		reply.Elements = append(reply.Elements, v.failureFields(name, n)...)
+	}
 	if !workers {
 		return reply
 	}
@@ -173,11 +177,17 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 		if v.s.isStarting(name, id) {
 			worker.Elements = append(worker.Elements, text("starting"), command.Bool(true))
 		}
+		if failures {
+			worker.Elements = append(worker.Elements, v.s.statusOf(name, id, w, v.clock).fields()...)
+		}
 		list = append(list, worker)
 	}
 	reply.Elements = append(reply.Elements, text("workers"), command.Array(list...))
 	if extended {
 		reply.Elements = append(reply.Elements, text("hottest"), n.hottestReply())
+	}
+	if failures {
+		reply.Elements = append(reply.Elements, v.failureLists(name)...)
 	}
 	return reply
 }
@@ -264,6 +274,12 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 		text("owned"), command.Array(owned...),
 		text("draining"), command.Array(draining...),
 	)
+	if v.s.atLeast(versions.Jobs) {
+		status := v.s.statusOf(op.Member.Pool, op.Member.Worker, w, v.clock)
+		reply.Elements = append(reply.Elements, text("status"), text(status.word),
+			text("report"), command.Integer(int64(status.report)),
+			text("basic"), command.Bool(status.basic))
+	}
 	return v.withPolicy(reply, op.Member.Pool, v.preparationsFor(op.Member))
 }
 
@@ -301,6 +317,13 @@ func (v *view) poolTable(op command.PoolTable) command.Reply {
 		text("workers"), table.workers,
 		text("changes"), table.changes,
 	)
+	var parked []command.Reply
+	for _, partition := range v.s.parkedOf(op.Pool) {
+		parked = append(parked, command.Integer(int64(partition)))
+	}
+	if len(parked) > 0 {
+		reply.Elements = append(reply.Elements, text("parked"), command.Array(parked...))
+	}
 	return v.withPolicy(reply, op.Pool, v.preparationsSince(op.Pool, since))
 }
 
@@ -319,11 +342,7 @@ func (v *view) explainKey(op command.PoolExplain) command.Reply {
 	}
 	target, _ := v.s.targets.Get(op.Pool)
 	plan := target.table.Explain(op.Key)
-	chunk, _ := v.s.partitions.Get(chunkKey{op.Pool, uint32(plan.Partition / chunkPartitions)})
-	var part partRecord
-	if chunk.parts != nil {
-		part = chunk.parts[plan.Partition%chunkPartitions]
-	}
+	part, parked := v.s.partOf(op.Pool, plan.Partition), v.s.isParked(op.Pool, plan.Partition)
 	owner, _ := v.s.workers.Get(workerKey{op.Pool, part.owner})
 	var standbys []command.Reply
 	for _, id := range plan.Standbys {
@@ -331,6 +350,8 @@ func (v *view) explainKey(op command.PoolExplain) command.Reply {
 	}
 	sentence := plan.String()
 	switch {
+	case parked:
+		sentence += "an operator has parked it, so it gets no owner until it is resumed\n"
 	case part.owner == "":
 		sentence += fmt.Sprintf("now nobody owns it; the last token was %d\n", part.token)
 	case part.owner == plan.Owner.ID:
@@ -338,7 +359,7 @@ func (v *view) explainKey(op command.PoolExplain) command.Reply {
 	default:
 		sentence += fmt.Sprintf("now %s owns it with token %d and is to hand it over\n", part.owner, part.token)
 	}
-	return command.Map(
+	reply := command.Map(
 		text("pool"), text(op.Pool),
 		text("incarnation"), text(record.incarnation.String()),
 		text("version"), command.Integer(int64(record.version)),
@@ -351,4 +372,8 @@ func (v *view) explainKey(op command.PoolExplain) command.Reply {
 		text("standbys"), command.Array(standbys...),
 		text("text"), text(sentence),
 	)
+	if v.s.atLeast(versions.Jobs) {
+		reply.Elements = append(reply.Elements, text("parked"), command.Bool(parked))
+	}
+	return reply
 }

@@ -17,6 +17,9 @@ func (s *scenario) poolOp() command.Op {
 		return command.PoolCreate{Pool: pool, Partitions: uint32([]int{1, 3, 70}[s.pick(3)]), Settings: command.PoolSettings{Zones: uint8(s.pick(3)), Debounce: int64(s.pick(3) * 100),
 			Drain: 100, Moves: uint32(s.pick(3))}}
 	}
+	if s.machine.state.atLeast(versions.Jobs) && s.pick(4) == 0 {
+		return s.failureOp(member, record)
+	}
 	if s.machine.state.atLeast(versions.Capacity) && s.pick(3) == 0 {
 		return s.policyOp(member, record)
 	}
@@ -113,6 +116,7 @@ func goldenPoolOps(session command.SessionID) []command.Op {
 // pools says what in the tables of pools contradicts the rest.
 func (c *consistency) pools(s *state) {
 	c.policies(s)
+	c.failures(s)
 	memberships, waiting := 0, 0
 	s.pools.All(func(name string, r poolRecord) bool {
 		memberships += c.pool(s, name, r)
@@ -179,10 +183,14 @@ func (c *consistency) part(s *state, pool string, r poolRecord, target *ring.Tab
 		c.expect(part.draining == 0, "partition %d of %s belongs to nobody, who hands it over", partition, pool)
 		w, ok := s.workers.Get(workerKey{pool, should})
 		waits := s.poolsWait.Has(pool) && (part.token == s.token() || r.incarnation.Index == s.index)
+		blame := s.blameOf(pool)
+		waits = waits || s.isParked(pool, partition) ||
+			blame.delayedUntil != 0 && blame.delayed == uint32(partition)
 		c.expect(!ok || w.state != workerActive || waits, "partition %d of %s is free although %s could have it", partition, pool, should)
 		return
 	}
 	w, ok := s.workers.Get(workerKey{pool, part.owner})
 	c.expect(ok && w.state != workerReserved && part.token != 0, "partition %d of %s belongs to %s, who is not there", partition, pool, part.owner)
-	c.expect(part.draining == 0 || part.owner != should, "partition %d of %s is handed over by %s, whose it should be", partition, pool, part.owner)
+	c.expect(part.draining == 0 || part.owner != should || s.isParked(pool, partition),
+		"partition %d of %s is handed over by %s, whose it should be", partition, pool, part.owner)
 }

@@ -115,7 +115,7 @@ func (p *pool) lateStarters() (members []ring.Member) {
 		return nil
 	}
 	for id, w := range p.workers() {
-		if p.missedRebalance(id, w) && !s.isStarting(p.name, id) {
+		if p.missedRebalance(id, w) && !s.isStarting(p.name, id) && !p.isLeftOut(id, w) {
 			members = append(members, w.member(id))
 		}
 	}
@@ -128,12 +128,15 @@ func (p *pool) admitMembers() []ring.Member {
 	var members, starting []ring.Member
 	for id, w := range p.workers() {
 		switch {
-		case w.state == workerLeaving:
+		case w.state == workerLeaving, p.isLeftOut(id, w):
 		case p.e.m.state.isStarting(p.name, id) && !p.admitsEarly(id, w):
 			starting = append(starting, w.member(id))
 		default:
 			members = append(members, w.member(id))
 		}
+	}
+	if len(members)+len(starting) == 0 && p.e.m.state.atLeast(versions.Jobs) {
+		return p.activeMembers()
 	}
 	if len(members) == 0 || len(starting) == 0 {
 		return append(members, starting...)
@@ -208,14 +211,15 @@ func (p *pool) reviewProvisionalShares() {
 
 // needsOwner reports whether a partition of the marked slots is free, or its owner is leaving.
 func (p *pool) needsOwner(slots []bool) bool {
-	target, active := p.target(), map[string]bool{}
+	target, active, withheld := p.target(), map[string]bool{}, p.withheld()
 	for id, w := range p.workers() {
 		active[id] = w.state == workerActive
 	}
 	p.e.work.steps += target.Partitions()
 	for partition := range target.Partitions() {
 		slot := target.OwnerOf(partition)
-		if slot != ring.None && slots[slot] && !active[p.part(partition).owner] {
+		if slot != ring.None && slots[slot] && !active[p.part(partition).owner] &&
+			(withheld == nil || !withheld[partition]) {
 			return true
 		}
 	}

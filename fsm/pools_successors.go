@@ -46,7 +46,7 @@ func (p *pool) withSuccessors(members []ring.Member) []ring.Member {
 	for id, w := range p.workers() {
 		r, starting := s.starting.Get(workerKey{p.name, id})
 		if starting && !included[id] && w.state == workerActive && r.provisionalUntil <= w.since &&
-			s.now < w.since.Add(timeout) {
+			s.now < w.since.Add(timeout) && !p.isLeftOut(id, w) {
 			p.giveProvisionalShare(id, until)
 			members = append(members, w.member(id))
 		}

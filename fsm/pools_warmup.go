@@ -146,7 +146,8 @@ func (p *pool) reviewPreparations(enabled bool) (notDraining []preparation) {
 	for _, r := range preparations {
 		part := p.part(r.partition)
 		switch next, active := p.nextOwner(r.partition); {
-		case !active || next != r.worker || part.owner == r.worker:
+		case !active || next != r.worker || part.owner == r.worker ||
+			s.isParked(p.name, r.partition):
 			s.deadlines.Remove(r.deadline(p.name))
 			s.preparations.Remove(p.preparationKey(r.partition))
 			p.setPart(r.partition, part) // the worker learns of it from the table's changes

@@ -31,7 +31,7 @@ func newWarmupTable(j *table.Journal) *table.Map[workerKey, warmupRecord] {
 // missedWarmup reports whether hand-overs do not wait for a worker.
 func (p *pool) missedWarmup(worker string) bool {
 	record, _ := p.e.m.state.warmups.Get(workerKey{p.name, worker})
-	return record.missed
+	return record.missed || p.e.m.state.conditionOf(p.name, worker).basic
 }
 
 // noteReady records that a worker has completed a preparation in time.

@@ -75,6 +75,8 @@ type tableReaders struct {
 	history      historyReader
 	acquires     *table.FlatReader[command.WaiterID, acquireRecord]
 	belongings   *table.FlatReader[belongingKey, none]
+	blame        *table.MapReader[string, blameRecord]
+	conditions   *table.MapReader[workerKey, conditionRecord]
 	deadlines    *table.FlatReader[deadlineKey, none]
 	deletions    *table.FlatReader[uint32, uint64]
 	dying        *table.MapReader[command.SessionID, none]
@@ -97,6 +99,7 @@ type tableReaders struct {
 	moves        *table.MapReader[string, moveRecord]
 	names        *table.FlatReader[nameKey, nameRecord]
 	owners       *table.FlatReader[ownerKey, none]
+	parked       *table.MapReader[pinKey, parkRecord]
 	partitions   *table.MapReader[chunkKey, chunkRecord]
 	pending      *table.FlatReader[nameKey, none]
 	policies     *table.MapReader[string, policyRecord]
@@ -113,6 +116,7 @@ type tableReaders struct {
 	settings     *table.MapReader[string, string]
 	starting     *table.MapReader[workerKey, startRecord]
 	targets      *table.MapReader[string, targetRecord]
+	trust        *table.MapReader[string, trustRecord]
 	users        *table.MapReader[string, command.User]
 	versions     *table.MapReader[uint32, uint64]
 	waiters      *table.FlatReader[waiterKey, waiterRecord]
@@ -124,6 +128,8 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		history:      s.history.reader(v),
 		acquires:     s.acquires.Reader(v),
 		belongings:   s.belongings.Reader(v),
+		blame:        s.blame.Reader(v),
+		conditions:   s.conditions.Reader(v),
 		deadlines:    s.deadlines.Reader(v),
 		deletions:    s.deletions.Reader(v),
 		dying:        s.dying.Reader(v),
@@ -146,6 +152,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		moves:        s.moves.Reader(v),
 		names:        s.names.Reader(v),
 		owners:       s.owners.Reader(v),
+		parked:       s.parked.Reader(v),
 		partitions:   s.partitions.Reader(v),
 		pending:      s.pending.Reader(v),
 		policies:     s.policies.Reader(v),
@@ -162,6 +169,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		settings:     s.settings.Reader(v),
 		starting:     s.starting.Reader(v),
 		targets:      s.targets.Reader(v),
+		trust:        s.trust.Reader(v),
 		users:        s.users.Reader(v),
 		versions:     s.versions.Reader(v),
 		waiters:      s.waiters.Reader(v),

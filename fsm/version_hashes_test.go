@@ -17,7 +17,7 @@ var poolHistoryHashes = map[uint32]uint64{
 	13: 0xc134c90766d7dbeb,
 	14: 0xa327468fe3ec72ab,
 	15: 0x41d9982b5e2396bd,
-	16: 0xc6ed2ce9a22ebab5,
+	16: 0x043378face3e0c16,
 }
 
 // Builds share a cluster during an upgrade, so a rule must neither apply before its version nor be

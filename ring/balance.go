@@ -15,6 +15,9 @@ type BalanceOptions struct {
 	MaxMoves int
 	// Pins name partitions that stay where they are. Their load counts.
 	Pins []Pin
+	// Fixed names members whose load is not known. They keep their partitions and get no others, and
+	// the remaining members are leveled among themselves.
+	Fixed []string
 }
 
 // Balance returns a table in which overloaded members have given few partitions to members with
@@ -26,11 +29,14 @@ type BalanceOptions struct {
 // It returns t itself if nothing should move, if there is not one load for each partition, or if a
 // partition has fewer than three samples. Follow a balanced table with [Table.NextScaled].
 func (t *Table) Balance(loads []Load, options BalanceOptions) *Table {
-	unknown := func(l Load) bool { return l.Samples < minSamples }
-	if t.members < 2 || len(loads) != len(t.owners) || slices.ContainsFunc(loads, unknown) {
+	if t.members < 2 || len(loads) != len(t.owners) {
 		return t
 	}
-	b := newBalancer(t, loads, options)
+	loads, shares := t.withoutFixed(loads, options.Fixed)
+	if slices.ContainsFunc(loads, func(l Load) bool { return l.Samples < minSamples }) {
+		return t
+	}
+	b := newBalancer(t, loads, shares, options)
 	b.relieveAll(func(m *bearer) bool {
 		return m.load-m.share > max(2*m.slack, m.noise) && m.longExcess > 2*m.slack+m.noise/8
 	})
@@ -46,6 +52,35 @@ func (t *Table) Balance(loads []Load, options BalanceOptions) *Table {
 		next.held[owner]++
 	}
 	return (&change{before: t.owners, table: &next}).finish()
+}
+
+// withoutFixed returns the loads and the shares, by slot, in which fixed members have no part.
+func (t *Table) withoutFixed(loads []Load, fixed []string) ([]Load, []float64) {
+	shares := t.Shares()
+	if len(fixed) == 0 {
+		return loads, shares
+	}
+	for _, id := range fixed {
+		if slot, ok := t.Slot(id); ok {
+			shares[slot] = 0
+		}
+	}
+	var total float64
+	for _, share := range shares {
+		total += share
+	}
+	for slot, share := range shares {
+		if share > 0 {
+			shares[slot] = share / total
+		}
+	}
+	loads = slices.Clone(loads)
+	for p, owner := range t.owners {
+		if shares[owner] == 0 {
+			loads[p] = Load{Samples: minSamples}
+		}
+	}
+	return loads, shares
 }
 
 // bearer is a member during balancing. Loads are in the unit of Load.Mean.
@@ -77,7 +112,7 @@ type balancer struct {
 	movesLeft int
 }
 
-func newBalancer(t *Table, loads []Load, options BalanceOptions) *balancer {
+func newBalancer(t *Table, loads []Load, shares []float64, options BalanceOptions) *balancer {
 	b := &balancer{
 		loads: loads, owners: slices.Clone(t.owners),
 		movesLeft: cmp.Or(options.MaxMoves, DefaultConcurrentMoves(len(loads))),
@@ -87,14 +122,16 @@ func newBalancer(t *Table, loads []Load, options BalanceOptions) *balancer {
 		total += b.loadOf(uint16(p))
 	}
 	tolerance := float64(min(max(1, options.Tolerance), 200)) / 100
-	shares, bySlot := t.Shares(), make([]*bearer, len(t.known))
+	bySlot := make([]*bearer, len(t.known))
 	for slot := range t.Members() {
 		share := float64(float64(total) * shares[slot])
 		bySlot[slot] = &bearer{
 			slot: uint16(slot), held: int(t.held[slot]), share: max(1, int64(share)),
 			slack: int64(float64(share*tolerance)) / 2,
 		}
-		b.members = append(b.members, bySlot[slot])
+		if shares[slot] > 0 {
+			b.members = append(b.members, bySlot[slot])
+		}
 	}
 	pinned := make([]bool, len(loads))
 	for _, pin := range options.Pins {

@@ -79,7 +79,8 @@ func poolSamples(position Position, secret [32]byte) []Op {
 			PoolAlter{"pool", PoolMoves, settings}, PolicyWarmup, PoolPolicy{9000, BalanceLoad, 500, 15},
 		},
 		PoolJoinStarting{member, 3, "north", "10.0.0.1:80", 5000, Position{7, 1}, secret},
-		PoolStarted{member},
+		PoolStarted{member}, PoolCondition{member, 7, true, true, "no database", 3},
+		PoolIfLatest{PoolStarted{member}, 7}, PoolPark{"pool", 7, "why", "who"}, PoolResume{"pool", 7},
 		PoolReady{member, []Release{{9, 812}}}, PoolReport{member, []PartitionLoad{{9, 60}, {10, 0}}},
 	}
 }

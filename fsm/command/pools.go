@@ -358,6 +358,14 @@ func PoolOf(op Op) (pool string, ok bool) {
 		return op.Member.Pool, true
 	case PoolReport:
 		return op.Member.Pool, true
+	case PoolCondition:
+		return op.Member.Pool, true
+	case PoolIfLatest:
+		return op.Member().Pool, true
+	case PoolPark:
+		return op.Pool, true
+	case PoolResume:
+		return op.Pool, true
 	case PoolInfo:
 		return op.Pool, true
 	case PoolTable:

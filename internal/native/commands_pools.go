@@ -48,6 +48,16 @@ var poolCommands = map[string]spec{
 		"Assigns a partition to a worker whenever that worker is a member; for operators. An empty " +
 			"worker ID removes the pin.",
 	},
+	"POOL.PARK": {
+		5, roleOperator, addsNothing, admin, poolName, parsePark,
+		"name partition REASON text",
+		"Drains a partition, and leaves it without an owner until POOL.RESUME; for operators.",
+	},
+	"POOL.RESUME": {
+		3, roleOperator, addsNothing, admin, poolName, parseResume,
+		"name partition",
+		"Lets a parked or delayed partition have an owner again; for operators.",
+	},
 	"POOL.EVICT": {
 		-3, roleOperator, addsNothing, admin, poolName, parseEvict,
 		"name worker REASON text [EPOCH epoch] [NOW]",

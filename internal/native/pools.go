@@ -137,6 +137,34 @@ func PinPartition(argv [][]byte) (command.Op, *command.Reply) {
 	return command.PoolPin{Pool: string(argv[1]), Partition: o.partition(argv[2]), Worker: o.worker(argv[3], 0)}, o.problem()
 }
 
+// parsePark parses POOL.PARK.
+func parsePark(r request) (Call, *command.Reply) {
+	o := poolOptions("POOL.PARK", r.argv, 3)
+	op := command.PoolPark{
+		Pool: string(r.argv[1]), Partition: o.partition(r.argv[2]), Actor: r.who.actor(),
+	}
+	for o.more() {
+		if !o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason) {
+			o.unknown()
+		}
+	}
+	if op.Reason == "" {
+		o.fail(errorf("POOL.PARK needs REASON text, for those who read the log later"))
+	}
+	return r.logged(op, "parked a partition",
+		"pool", op.Pool, "partition", op.Partition, "reason", op.Reason), o.problem()
+}
+
+// parseResume parses POOL.RESUME.
+func parseResume(r request) (Call, *command.Reply) {
+	o := poolOptions("POOL.RESUME", r.argv, 3)
+	op := command.PoolResume{Pool: string(r.argv[1]), Partition: o.partition(r.argv[2])}
+	if o.more() {
+		o.unknown()
+	}
+	return r.logged(op, "resumed a partition", "pool", op.Pool, "partition", op.Partition), o.problem()
+}
+
 // parseEvict parses POOL.EVICT.
 func parseEvict(r request) (Call, *command.Reply) {
 	o := poolOptions("POOL.EVICT", r.argv, 3)

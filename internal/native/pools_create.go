@@ -104,7 +104,7 @@ func (c *poolCreation) matches(pool command.Reply) bool {
 func withoutWorkers(pool command.Reply) command.Reply {
 	var fields []command.Reply
 	for i := 0; i+1 < len(pool.Elements); i += 2 {
-		if name := string(pool.Elements[i].Text); name != "workers" && name != "hottest" {
+		if isList := pool.Elements[i+1].Type == command.ReplyArray; !isList {
 			fields = append(fields, pool.Elements[i:i+2]...)
 		}
 	}

@@ -81,6 +81,7 @@ func parseOwner(r request) (Call, *command.Reply) {
 			value, _ := explanation.Lookup(name)
 			fields = append(fields, text(name), value)
 		}
-		return command.Map(fields...)
+		parked := command.Integer(numberIn(explanation, "parked"))
+		return command.Map(append(fields, text("parked"), parked)...)
 	}}, refusal
 }

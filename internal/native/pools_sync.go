@@ -8,9 +8,6 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// maxHealthReasonBytes limits the text of UNHEALTHY.
-const maxHealthReasonBytes = 256
-
 // PoolSync is a POOL.SYNC: it applies a worker's report, and reads its assignment.
 type PoolSync struct {
 	Member command.PoolMember
@@ -49,7 +46,7 @@ func (p *PoolSync) parseReport(o *options) bool {
 		p.leaving = true
 	case o.flag("crashed"):
 		p.crashed = true
-	case o.text("unhealthy", "a reason", maxHealthReasonBytes, &p.unhealthy):
+	case o.text("unhealthy", "a reason", command.MaxHealthReasonBytes, &p.unhealthy):
 		if p.unhealthy == "" {
 			o.fail(errorf("POOL.SYNC: UNHEALTHY needs a reason that is not empty"))
 		}
@@ -86,16 +83,25 @@ func syncHasReport(argv [][]byte) bool { return len(argv) > 7 }
 func (*PoolSync) Option() string { return "" }
 
 func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) command.Reply {
-	membership := p.write(ctx, s, lane, p.separateOps())
+	finalized := p.number > 0 && s.node.Status().MachineVersion >= command.VersionJobs
+	membership := p.write(ctx, s, lane, p.ops(finalized))
 	if membership.IsError() {
 		return membership
 	}
 	// A read of its own stays out of the log, where every node would scan the partitions for it.
 	assignment := s.execute(ctx, lane, command.PoolAssignment{Member: p.Member})
-	switch {
-	case assignment.Code == command.CodeNoWorker && stringIn(membership, "state") == "leaving":
+	if basic, known := assignment.Lookup("basic"); known && p.basic && basic.Integer == 0 {
+		ops := []command.Op{command.PoolCondition{Member: p.Member, Basic: true}}
+		if stored := p.write(ctx, s, lane, ops); stored.IsError() {
+			return stored
+		}
+		assignment = s.execute(ctx, lane, command.PoolAssignment{Member: p.Member})
+	}
+	switch _, complete := assignment.Lookup("status"); {
+	case assignment.Code == command.CodeNoWorker &&
+		(p.leaving || stringIn(membership, "state") == "leaving"):
 		return leftReply(membership)
-	case assignment.IsError():
+	case assignment.IsError(), complete:
 		return assignment
 	}
 	assignment.Elements = append(slices.Clip(assignment.Elements),
@@ -104,22 +110,34 @@ func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) 
 	return assignment
 }
 
-// separateOps returns the report as ops that every machine version knows. The leave goes before
-// the releases, or the worker would be granted those partitions again.
-func (p *PoolSync) separateOps() (ops []command.Op) {
+// ops returns the report as ops. Before the finalization, it drops what the cluster cannot store.
+// The leave goes before the releases, or the worker would be granted those partitions again.
+func (p *PoolSync) ops(finalized bool) (ops []command.Op) {
+	if finalized {
+		ops = append(ops, command.PoolCondition{
+			Member: p.Member, Number: p.number, Basic: p.basic, Crashed: p.crashed,
+			Unhealthy: p.unhealthy, Failing: uint32(p.failing),
+		})
+	}
+	add := func(op command.Op) {
+		if finalized {
+			op = command.PoolIfLatest{Op: op, Number: p.number}
+		}
+		ops = append(ops, op)
+	}
 	switch {
 	case p.leaving:
-		ops = append(ops, command.PoolLeave{Member: p.Member})
+		add(command.PoolLeave{Member: p.Member})
 	case p.started:
-		ops = append(ops, command.PoolStarted{Member: p.Member})
+		add(command.PoolStarted{Member: p.Member})
 	}
 	for loads := range slices.Chunk(p.loads, command.MaxReleases) {
-		ops = append(ops, command.PoolReport{Member: p.Member, Loads: loads})
+		add(command.PoolReport{Member: p.Member, Loads: loads})
 	}
 	for ready := range slices.Chunk(p.ready, command.MaxReleases) {
-		ops = append(ops, command.PoolReady{Member: p.Member, Partitions: ready})
+		add(command.PoolReady{Member: p.Member, Partitions: ready})
 	}
-	for released := range slices.Chunk(p.released, command.MaxReleases) {
+	for released := range slices.Chunk(p.released, command.MaxReleases) { // tokens protect these
 		ops = append(ops, command.PoolAcknowledge{Member: p.Member, Releases: released})
 	}
 	return ops

@@ -200,6 +200,59 @@ func TestPoolSyncPushesToTheWorkersConcerned(t *testing.T) {
 	})
 }
 
+func TestPoolSyncStoresConditionOnceFinalized(t *testing.T) {
+	t.Parallel()
+	atBothVersions(t, func(t *testing.T, d *door) {
+		operator := d.dial()
+		operator.do("POOL.CREATE p PARTITIONS 8 DEBOUNCE 0")
+		w := joinAndSync(d, "a", "STARTED")
+		w.sync("STARTED UNHEALTHY database FAILING 2")
+		got := operator.do("POOL.SYNC " + w.member + " BASIC")
+		summary := fmt.Sprint(textField(t, got, "status"), " ", field(t, got, "report"))
+		if d.node.Machine().Version() < fsm.NewestVersion {
+			if summary != "active 0" {
+				t.Errorf("before the finalization: %s", show(got))
+			}
+			return
+		}
+		late := operator.do("POOL.SYNC " + w.member + " REPORT 1 STARTED LEAVING")
+		if summary != "unhealthy 2" || field(t, got, "basic") != 1 || show(late) != show(got) ||
+			field(t, operator.do("POOL.INFO p"), "failing_functions") != 2 {
+			t.Errorf("got %s, and after a late report %s", show(got), show(late))
+		}
+	})
+}
+
+func TestParkingIsPushedToOwnerAndRouters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := openInProcess(t, transporttest.NewFrozenNode(), nil)
+		operator, router := d.dial(), d.dial().hello3()
+		operator.do("POOL.CREATE p PARTITIONS 1 DEBOUNCE 0")
+		w := joinAndSync(d, "a", "STARTED")
+		router.do("POOL.WATCH p")
+		operator.want("POOL.PARK p 0 REASON test", "+OK")
+		if table := router.next().Elements[2]; show(valueField(t, table, "parked")) != "[:0]" {
+			t.Errorf("the router got %s", show(table))
+		}
+		if !w.pushed() {
+			t.Fatal("the owner got no push")
+		}
+		w.sync("")
+		w.sync("STARTED" + w.progress())
+		owner := operator.do("POOL.OWNER p key")
+		if field(t, owner, "parked") != 1 || textField(t, owner, "owner") != "" {
+			t.Errorf("the key has %s", show(owner))
+		}
+		operator.want("POOL.RESUME p 0", "+OK")
+		pairs, _ := pairsOf(t, w.sync(""))
+		check := operator.do("FENCE.CHECK p/" + strings.TrimSpace(pairs))
+		if textField(t, check.Elements[0], "state") != "current" {
+			t.Errorf("the check of %q got %s", pairs, show(check))
+		}
+	})
+}
+
 func TestPoolSyncNeedsOnlyTheOlderPermissions(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, func(config *setup) {

@@ -83,8 +83,9 @@ var (
 	poolStarting = poolDesc("coordd_pool_starting_workers",
 		"Active workers that have not finished starting.")
 	poolPartitions = poolDesc("coordd_pool_partitions", "Partitions of a pool.")
-	poolUnowned    = poolDesc("coordd_pool_unowned_partitions", "Partitions without an owner.")
-	poolMoving     = poolDesc("coordd_pool_moving_partitions",
+	poolUnowned    = poolDesc("coordd_pool_unowned_partitions",
+		"Partitions without an owner, except for parked ones.")
+	poolMoving = poolDesc("coordd_pool_moving_partitions",
 		"Partitions that are to change their owner, by phase: waiting, preparing or draining.", "phase")
 	poolOverdue = poolDesc("coordd_pool_overdue_partitions",
 		"Partitions that have been draining for longer than the pool's drain time.")
@@ -103,12 +104,28 @@ var (
 		"Time from the start of a preparation until the next owner was ready.")
 	poolTimeouts = poolDesc("coordd_pool_warmup_timeouts_total",
 		"Preparations that did not end within the pool's warm-up time.")
+	poolSilent = poolDesc("coordd_pool_silent_workers",
+		"Workers that have not renewed their sessions for half of the TTL.")
+	poolUnhealthy = poolDesc("coordd_pool_unhealthy_workers", "Workers whose health check fails.")
+	poolWaiting   = poolDesc("coordd_pool_waiting_workers",
+		"Started workers that wait for a share, because workers have failed early.")
+	poolFailing = poolDesc("coordd_pool_failing_functions",
+		"Partitions whose function keeps failing, as the workers report.")
+	poolLost = poolDesc("coordd_pool_lost_workers_total",
+		"Workers that have died since the pool was created.")
+	poolUnserved = poolDesc("coordd_pool_unserved_partitions",
+		"Partitions that are not parked, and have no owner or a silent or unhealthy one.")
+	poolParked   = poolDesc("coordd_pool_parked_partitions", "Partitions that an operator has parked.")
+	poolSuspects = poolDesc("coordd_pool_suspect_partitions",
+		"Partitions whose owners keep dying soon after getting them.")
 )
 
 func (p *Pools) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		poolWorkers, poolPartitions, poolUnowned, poolMoving, poolOverdue, poolImbalance, poolLoad,
 		poolGrants, poolLoadMoves, poolHandovers, poolWarmups, poolTimeouts, poolStarting,
+		poolSilent, poolUnhealthy, poolWaiting, poolFailing, poolLost, poolUnserved, poolParked,
+		poolSuspects,
 	} {
 		descriptions <- d
 	}
@@ -124,6 +141,7 @@ func (p *Pools) collect(to chan<- prometheus.Metric) {
 		counts := p.countsOf(stats.Name)
 		for of, n := range map[*prometheus.Desc]uint64{
 			poolGrants: counts.grants, poolLoadMoves: counts.loadMoves, poolTimeouts: counts.timeouts,
+			poolLost: uint64(stats.Failures.Lost),
 		} {
 			to <- prometheus.MustNewConstMetric(of, prometheus.CounterValue, float64(n), label)
 		}
@@ -165,6 +183,13 @@ func collectPoolState(pool string, s fsm.PoolStats, to chan<- prometheus.Metric)
 	gauge(poolMoving, float64(s.Preparing), "preparing")
 	gauge(poolMoving, float64(s.Draining), "draining")
 	gauge(poolOverdue, float64(s.Overdue))
+	gauge(poolSilent, float64(s.Failures.Silent))
+	gauge(poolUnhealthy, float64(s.Failures.Unhealthy))
+	gauge(poolWaiting, float64(s.Failures.Waiting))
+	gauge(poolFailing, float64(s.Failures.FailingFunctions))
+	gauge(poolUnserved, float64(s.Failures.Unserved))
+	gauge(poolParked, float64(s.Failures.Parked))
+	gauge(poolSuspects, float64(s.Failures.Suspects))
 	if s.CountImbalance > 0 {
 		gauge(poolImbalance, s.CountImbalance, "count")
 	}

@@ -78,6 +78,10 @@ type logged struct {
 	Warmup     int64           `json:"warmup_ms"`
 	Grace      int64           `json:"grace_ms"`
 	Weight     int             `json:"weight"`
+	Partition  int             `json:"partition"`
+	Report     int64           `json:"report"`
+	Crashed    bool            `json:"crashed"`
+	Unhealthy  json.RawMessage `json:"unhealthy"`
 
 	Request string          `json:"request"`
 	Number  uint64          `json:"number"`
@@ -135,6 +139,8 @@ func (a *logged) command() grants.Command {
 		Candidate: a.ToWaiter, Pool: optional(a.Pool), Worker: optional(a.Worker),
 		Partitions: a.Partitions, Debounce: a.Debounce, Grace: a.Grace, Weight: a.Weight, Reply: reply,
 		Warmup: a.Warmup, OutagesMS: a.Outages,
+		Partition: a.Partition, Report: a.Report, Crashed: a.Crashed,
+		Unhealthy: optional(a.Unhealthy) != "",
 	}
 	if a.Session != "" {
 		converted.Bound = a.Session
@@ -164,6 +170,7 @@ func parseReply(raw json.RawMessage) (reply grants.Reply) {
 		Waiter     string `json:"waiter"`
 		DeadlineMS int64  `json:"deadline_ms"`
 		Queued     *int64 `json:"queued"`
+		Report     int64  `json:"report"`
 	}
 	switch {
 	case string(raw) == "null":
@@ -171,6 +178,7 @@ func parseReply(raw json.RawMessage) (reply grants.Reply) {
 	case json.Unmarshal(raw, &reply.Number) == nil:
 	case json.Unmarshal(raw, &fields) == nil:
 		reply.Again, reply.Waiter, reply.DeadlineMS = fields.Again, fields.Waiter, fields.DeadlineMS
+		reply.Report = fields.Report
 		if fields.Queued != nil {
 			reply.DeadlineMS = 0 // it is that of the wait, even if the same entry grants the lease
 		}

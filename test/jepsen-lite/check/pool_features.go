@@ -36,7 +36,7 @@ func poolFeaturesOf(run *Run) (f poolFeatures) {
 }
 
 func (f *poolFeatures) addEntry(entry committed.Entry) {
-	onlyReports := len(entry.Commands) > 0
+	onlyReports, reportsBefore := true, f.reports // a POOL.SYNC repeats the other two kinds
 	for _, raw := range entry.Commands {
 		var c struct {
 			Kind, Balance string
@@ -52,12 +52,13 @@ func (f *poolFeatures) addEntry(entry committed.Entry) {
 		case "pool_report":
 			f.reports++
 		}
-		onlyReports = onlyReports && c.Kind == "pool_report"
+		onlyReports = onlyReports && (c.Kind == "pool_report" || c.Kind == "pool_condition" ||
+			c.Kind == "pool_started")
 	}
 	has := func(kind string) bool {
 		return slices.ContainsFunc(entry.Events, func(e committed.Event) bool { return e.Type == kind })
 	}
-	if onlyReports && has("pool_changed") && !has("pool_worker") {
+	if onlyReports && f.reports > reportsBefore && has("pool_changed") && !has("pool_worker") {
 		f.rebalances++
 	}
 }

@@ -163,6 +163,10 @@ var hunts = map[string]struct {
 	"given-back-partition-rests": {few, nil},
 	"newcomer-gets-nothing":      {few, nil},
 	"restart-loses-the-place":    {few, nil},
+	"late-report-counts":         {few, nil},
+	"no-wait-after-crash":        {many, nil},
+	"unhealthy-out-at-once":      {few, nil},
+	"parked-partition-granted":   {few, nil},
 	"waiter-is-not-woken":        {few, nil},
 }
 

@@ -16,7 +16,7 @@ type ClusterBug struct {
 
 // ClusterBugs returns all such bugs.
 func ClusterBugs() []ClusterBug {
-	return slices.Concat(clusterBugs, waitBugs, outageBugs, jobBugs)
+	return slices.Concat(clusterBugs, waitBugs, outageBugs, jobBugs, poolBugs)
 }
 
 var clusterBugs = []ClusterBug{
@@ -182,8 +182,9 @@ go o.node.evictWorkersOf(string(remote))`))))},
 		"a partition that is to move is taken from its owner at once, without waiting until " +
 			"that has stopped",
 		in("fsm", "pool.advance",
-			`p.beginMoves(waiting, owners, workers)`,
-			`for _, partition := range waiting[:min(len(owners), p.moves())] {
+			`p.beginMoves(waiting, owners, workers, earlierOf(nextReview, p.reviewBlame()))`,
+			`_ = nextReview
+for _, partition := range waiting[:min(len(owners), p.moves())] {
 	p.setPart(partition, partRecord{token: p.part(partition).token})
 	late = true
 }`)},

@@ -106,9 +106,7 @@ p.setPart(partition, partRecord{owner: target.Member(slot).ID,
 		in("fsm", "pool.settle", `p.retargetOrphans()`, `p.schedule()`)),
 	red("I6", "settles", "A drain ends, and the partition goes on to its target.",
 		"fsm", "TestPoolsWhateverHappens",
-		in("fsm", "effects.acknowledgePartitions", `if released > 0 {
-	p.advance()
-}`, ``)),
+		in("fsm", "effects.acknowledgePartitions", `p.advance()`, ``)),
 	red("I7", "join", "Who joins twice has joined once.",
 		"fsm", "TestI7_TwiceIsOnce",
 		in("fsm", "effects.joinPool", `w.epoch, w.since = old.epoch, old.since`, `w.since = old.since`)),
@@ -136,8 +134,7 @@ p.setPart(partition, partRecord{owner: target.Member(slot).ID,
 	red("I9", "others", "A place is kept whatever others do.",
 		"fsm", "TestI9_APlaceIsKeptWhateverOthersDo",
 		in("fsm", "pool.retargetOrphans",
-			`if w, ok := p.worker(m.ID); ok && w.state != workerLeaving {`,
-			`if w, ok := p.worker(m.ID); ok && w.state == workerActive {`)),
+			`w.state != workerLeaving`, `w.state == workerActive`)),
 	red("I10", "deltas", "Every change has a version, and is told to whoever asks for what came later.",
 		"fsm", "TestPoolsWhateverHappens",
 		in("fsm", "view.changesOf", `if part.changed <= since {`, `if part.changed <= since+1 {`)),
@@ -167,7 +164,25 @@ if w.session.err() == nil {`)),
 		"fsm", "TestI13_FewPartitionsAndNoWorkers",
 		in("fsm", "effects.joinPool",
 			`if slot, ok := p.target().Slot(id); !ok || p.target().Member(slot) != w.member(id) {`,
-			`if slot, ok := p.target().Slot(id); ok && p.target().Member(slot) != w.member(id) {`)),
+			`if slot, ok := p.target().Slot(id); ok && p.target().Member(slot) != w.member(id) {`),
+		withoutAdmission),
+}
+
+// withoutAdmission keeps the rule for the end of a wait from giving a share to a worker whose join
+// has scheduled no rebalance.
+var withoutAdmission = in("fsm", "pool.reviewWaits", `p.schedule()`, ``)
+
+// poolBugs break the rules of pools for failing workers and partitions.
+var poolBugs = []ClusterBug{
+	{"late-report-counts", "a late copy of a worker's report replaces a newer one",
+		in("fsm", "effects.reportCondition", `op.Number > old.report`, `op.Number > 0`)},
+	{"no-wait-after-crash", "a new worker gets partitions at once after an early death",
+		in("fsm", "reader.waitEnd", `if end <= s.now {`, `if end >= 0 {`)},
+	{"unhealthy-out-at-once", "an unhealthy worker loses its share before the others could fail too",
+		in("fsm", "unhealthyDelayMs", `10_000`, `100`)},
+	{"parked-partition-granted", "a parked partition gets a new owner once it has drained",
+		in("fsm", "pool.advance", `case withheld != nil && withheld[partition]:`,
+			`case withheld != nil && withheld[partition] && part.owner != "":`)},
 }
 
 // placementRules are the invariants of placement alone.

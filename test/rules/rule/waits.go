@@ -73,12 +73,12 @@ var waitBugs = []ClusterBug{
 return chosen, waiter, false`))},
 	{"given-back-partition-rests", "a partition that its worker gave back stays without an owner",
 		in("fsm", "effects.acknowledgePartitions",
-			`if released > 0 {`,
-			`if released > len(op.Releases) {`)},
+			`if len(released) > 0 {`,
+			`if len(released) > len(op.Releases) {`)},
 	{"newcomer-gets-nothing", "a worker that joins a pool with others gets no partition",
 		slices.Concat(
 			in("fsm", "effects.joinPool", `p.schedule()`, `if p.target().Len() == 0 { p.schedule() }`),
-			in("fsm", "effects.startWorker", `p.schedule()`, ``))},
+			in("fsm", "effects.startWorker", `p.schedule()`, ``), withoutAdmission)},
 	{"restart-loses-the-place", "what a worker had goes to others while it restarts",
 		slices.Concat(
 			in("fsm", "effects.leavePool",

@@ -29,6 +29,9 @@ func Describe(op command.Op) Fields {
 	if conditional, is := op.(command.PoolIf); is && conditional.Op != nil {
 		return append(Describe(conditional.Op), poolCondition(conditional))
 	}
+	if part, is := op.(command.PoolIfLatest); is && part.Op != nil {
+		return append(Describe(part.Op), Field{"report", part.Number})
+	}
 	if numbered, is := op.(command.PoolJoinNumbered); is {
 		return append(Describe(numbered.Unwrap()),
 			Field{"number", numbered.Number}, Field{"low_water", numbered.LowWater})

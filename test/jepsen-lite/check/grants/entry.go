@@ -51,6 +51,10 @@ type Command struct {
 	Warmup       int64
 	Grace        int64
 	Weight       int
+	Partition    int
+	// Report is the number of the worker's report that the command belongs to, or 0.
+	Report             int64
+	Crashed, Unhealthy bool
 
 	Reply Reply
 }
@@ -69,6 +73,8 @@ type Reply struct {
 	Waiter string
 	// DeadlineMS is when the session or lease expires.
 	DeadlineMS int64
+	// Report is the number of the report that the cluster has stored for a worker.
+	Report int64
 }
 
 // The command kinds that the judge checks.
@@ -97,6 +103,10 @@ const (
 	poolStarted  = "pool_started"
 	poolLeave    = "pool_leave"
 	poolPin      = "pool_pin"
+
+	poolCondition = "pool_condition"
+	poolPark      = "pool_park"
+	poolResume    = "pool_resume"
 )
 
 func (c *Command) acquires() bool {

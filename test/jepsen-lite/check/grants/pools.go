@@ -1,6 +1,9 @@
 package grants
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // pool holds the workers of a pool and the owners of its partitions.
 type pool struct {
@@ -29,6 +32,8 @@ type pool struct {
 	// free and idle are the unowned partitions and the workers without any, after the last entry.
 	free map[int]bool
 	idle map[string]bool
+
+	failures
 }
 
 // worker is a member of a pool.
@@ -39,6 +44,8 @@ type worker struct {
 	grace   int64
 
 	starting bool // it need not get partitions yet
+
+	condition
 }
 
 type workerState uint8
@@ -52,8 +59,11 @@ const (
 // judgePools updates the pools, and reports unowned partitions and idle workers once a pool has
 // been stable for long enough.
 func (j *Judge) judgePools(entry Entry, commands []indexed) {
-	for _, p := range j.pools {
-		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover() && !p.hasStarting(), ""
+	parked := map[string]map[int]bool{} // before the entry
+	for id, p := range j.pools {
+		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover() && !p.hasStarting() &&
+			!p.hasLeftOut(entry.NowMS), ""
+		parked[id] = maps.Clone(p.parked)
 	}
 	j.applyInOrder(entry, commands)
 	for _, change := range entry.Pools {
@@ -63,6 +73,8 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 				j.violate(Shares, "%s: entry %d gives partition %d to %s, while it is kept for %s",
 					change.Pool, entry.Index, part.Partition, part.Owner, p.away)
 			}
+			j.judgeGrant(entry, change.Pool, p, part, parked[change.Pool][part.Partition] &&
+				!slices.ContainsFunc(commands, func(c indexed) bool { return c.Kind == poolResume }))
 			p.owners[part.Partition] = part
 			p.moved, p.warmedUp = entry.NowMS, false
 		}
@@ -123,6 +135,7 @@ func (j *Judge) applyPoolEvents(now int64, events []Event, commands []indexed) {
 func (j *Judge) pool(id string) *pool {
 	if j.pools[id] == nil {
 		j.pools[id] = &pool{workers: map[string]*worker{}, owners: map[int]Assignment{}}
+		j.pools[id].parked = map[int]bool{}
 	}
 	return j.pools[id]
 }
@@ -199,7 +212,21 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 		return
 	}
 	p := j.pool(c.Pool)
+	if c.Kind != poolCondition && p.isLate(c) {
+		if c.Reply.DeadlineMS != 0 {
+			j.violate(Shares, "%s: %s of the late report %d of %s has run",
+				c.Pool, c.Kind, c.Report, c.Worker)
+		}
+		return
+	}
 	switch c.Kind {
+	case poolCondition:
+		j.applyReport(p, now, c)
+	case poolPark, poolResume:
+		if !c.Reply.Again {
+			p.parked[c.Partition] = c.Kind == poolPark
+			p.markChanged(now, "")
+		}
 	case poolCreate, poolPolicy:
 		p.parts, p.debounce, p.warmup = c.Partitions, c.Debounce, max(p.warmup, c.Warmup)
 	case poolAlter:
@@ -226,6 +253,7 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 		w.session, w.weight, w.grace = c.Session, c.Weight, c.Grace
 	case poolLeave:
 		p.worker(c.Worker).state = leaving
+		p.disturb(now)
 		p.away, p.kept = "", nil // on a restart, an event reserves them again
 		p.markChanged(now, c.Worker)
 	}
@@ -241,6 +269,7 @@ func (p *pool) worker(id string) *worker {
 // applyWorkerEvent records that a worker joined or left.
 func (j *Judge) applyWorkerEvent(p *pool, now int64, event Event) {
 	p.markChanged(now, event.Worker)
+	j.applyFailure(p, now, event)
 	w := p.worker(event.Worker)
 	switch event.Reason {
 	case "joined":
@@ -269,7 +298,7 @@ func (j *Judge) applyWorkerEvent(p *pool, now int64, event Event) {
 func (j *Judge) judgeShares(entry Entry, id string, p *pool) {
 	free, idle := map[int]bool{}, map[string]bool{}
 	if p.settled && !p.reported && j.allActive(p, entry.NowMS) {
-		free, idle = p.unowned(), p.idleWorkers()
+		free, idle = p.unowned(), p.idleWorkers(entry.NowMS)
 	}
 	for _, partition := range sortedKeys(free) {
 		if p.free[partition] {
@@ -305,7 +334,7 @@ func (j *Judge) allActive(p *pool, now int64) bool {
 func (p *pool) unowned() map[int]bool {
 	free := map[int]bool{}
 	for partition := range p.parts {
-		if p.owners[partition].Owner == "" {
+		if p.owners[partition].Owner == "" && !p.parked[partition] {
 			free[partition] = true
 		}
 	}
@@ -313,7 +342,7 @@ func (p *pool) unowned() map[int]bool {
 }
 
 // idleWorkers returns the workers that own nothing although their share is at least one partition.
-func (p *pool) idleWorkers() map[string]bool {
+func (p *pool) idleWorkers(now int64) map[string]bool {
 	if !p.warmedUp {
 		return nil
 	}
@@ -330,7 +359,9 @@ func (p *pool) idleWorkers() map[string]bool {
 		delete(idle, part.Owner)
 	}
 	for _, id := range sortedKeys(idle) {
-		if p.pinned || p.workers[id].starting || p.parts*p.workers[id].weight < total {
+		// The share of a worker may consist of parked partitions.
+		if w := p.workers[id]; p.pinned || w.starting || p.mayBeLeftOut(w, now) ||
+			p.parts*w.weight < total*(1+p.parkedCount()) {
 			delete(idle, id)
 		}
 	}

@@ -73,6 +73,9 @@ func convertCommand(c command.Command, reply command.Reply) grants.Command {
 		op = numbered.Op
 		out.Requests = append(out.Requests, fmt.Sprintf("%s #%d", numbered.By.Session, numbered.Number))
 	}
+	if part, ok := op.(command.PoolIfLatest); ok {
+		op, out.Report = part.Op, int64(part.Number)
+	}
 	out.Kind = op.Kind().Word()
 	switch op := op.(type) {
 	case command.HoldAcquire:
@@ -108,6 +111,17 @@ func convertPoolOp(out *grants.Command, op command.Op) {
 		out.Pool, out.Worker = op.Member.Pool, op.Member.Worker
 		out.Session = idOf(op.Member.Session)
 		out.Weight, out.Grace = int(op.Weight), op.Grace
+	case command.PoolJoinStarting:
+		convertPoolOp(out, command.PoolJoin(op))
+	case command.PoolStarted:
+		out.Pool, out.Worker = op.Member.Pool, op.Member.Worker
+	case command.PoolCondition:
+		out.Pool, out.Worker, out.Session = op.Member.Pool, op.Member.Worker, idOf(op.Member.Session)
+		out.Report, out.Crashed, out.Unhealthy = int64(op.Number), op.Crashed, op.Unhealthy != ""
+	case command.PoolPark:
+		out.Pool, out.Partition = op.Pool, int(op.Partition)
+	case command.PoolResume:
+		out.Pool, out.Partition = op.Pool, int(op.Partition)
 	case command.PoolLeave:
 		out.Pool, out.Worker = op.Member.Pool, op.Member.Worker
 	}
@@ -117,6 +131,7 @@ func replyOf(reply command.Reply) grants.Reply {
 	out := grants.Reply{
 		Again: reply.Type == command.ReplyAgain, Nil: reply.IsNil(), Number: reply.Integer,
 		Waiter: text(reply, "waiter"), DeadlineMS: integer(reply, "deadline_ms"),
+		Report: integer(reply, "report"),
 	}
 	if _, queued := reply.Lookup("queued"); queued {
 		out.DeadlineMS = 0 // it is that of the wait

@@ -51,20 +51,32 @@ func (c *client) work() {
 // workAs is the life of one member.
 func (c *client) workAs(s *session, member command.PoolMember) {
 	join := command.PoolJoin{Member: member, Weight: 1 + uint32(c.chance.IntN(3)), Address: fmt.Sprintf("node-%d", c.place), Grace: pick[int64](c.chance, 0, 0, 1500)}
-	joined := false
+	var joinOp command.Op = join
+	if c.chance.IntN(3) == 0 {
+		joinOp = command.PoolJoinStarting(join)
+	}
+	joined, reports := false, &reporter{client: c, member: member}
 	for range 3 + c.chance.IntN(10) {
 		if s.gone() || c.over() {
 			return
 		}
 		if !joined {
-			reply, outcome := c.ask(join)
+			reply, outcome := c.ask(joinOp)
 			joined = outcome == done && !reply.IsError()
 		} else if joined = c.workOn(member); c.chance.IntN(4) == 0 {
 			c.route()
 		}
+		if joined {
+			reports.vary()
+		}
 		c.rest(300 * time.Millisecond)
 	}
-	switch c.chance.IntN(4) {
+	switch c.chance.IntN(7) {
+	case 3:
+		reports.report(false, command.PoolLeave{Member: member})
+	case 4, 5:
+		reports.report(true, nil)
+		_, _ = c.ask(command.SessionClose{Session: s.id})
 	case 0:
 		_, _ = c.ask(command.PoolLeave{Member: member, Restart: 800})
 	case 1:

@@ -1,0 +1,147 @@
+package fsm
+
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
+)
+
+// parkRecord says who has parked a partition, and why. The partition keeps its place in the target.
+type parkRecord struct {
+	reason, actor string
+	since         command.Instant
+}
+
+func newParkTable(j *table.Journal) *table.Map[pinKey, parkRecord] {
+	return table.NewMap(j, 63, comparePins, func(c *canonical.Coder, k *pinKey, r *parkRecord) {
+		c.Text(&k.pool)
+		c.Uint32(&k.partition)
+		c.Text(&r.reason)
+		c.Text(&r.actor)
+		c.Int((*int64)(&r.since))
+	})
+}
+
+// parkedOf returns the parked partitions of a pool in rising order.
+func (s *reader) parkedOf(pool string) (partitions []uint32) {
+	if s.parked.Len() == 0 {
+		return nil
+	}
+	s.parked.From(pinKey{pool: pool}, func(k pinKey, _ parkRecord) bool {
+		if k.pool == pool {
+			partitions = append(partitions, k.partition)
+		}
+		return k.pool == pool
+	})
+	return partitions
+}
+
+func (s *reader) isParked(pool string, partition int) bool {
+	return s.parked.Len() > 0 && s.parked.Has(pinKey{pool, uint32(partition)})
+}
+
+// withheld marks the partitions that must have no owner. It is nil if there are none.
+func (p *pool) withheld() []bool {
+	s := p.e.m.state
+	partitions := s.parkedOf(p.name)
+	if r := s.blameOf(p.name); r.delayedUntil > s.now {
+		partitions = append(partitions, r.delayed)
+	}
+	if len(partitions) == 0 {
+		return nil
+	}
+	marked := make([]bool, p.record.partitions)
+	for _, partition := range partitions {
+		marked[partition] = true
+	}
+	return marked
+}
+
+// drainWithheld asks the owner of a parked partition to release it, whatever the limits on moves.
+func (p *pool) drainWithheld(partition int, part partRecord, owner *ownerMoves) {
+	if part.draining == 0 {
+		part.draining = max(1, p.e.m.state.now)
+		p.setPart(partition, part)
+	}
+	owner.owned++
+	p.countDrain(owner, part.draining)
+}
+
+// findPartition is findPool for a command on one partition.
+func (e *effects) findPartition(name string, partition uint32) (*pool, *command.Reply) {
+	p, problem := e.findPool(name)
+	if problem == nil && partition >= p.record.partitions {
+		p.close()
+		return nil, new(command.Errorf(command.CodeGeneric,
+			"pool %s has partitions 0 to %d; there is no %d", quote(name), p.record.partitions-1,
+			partition))
+	}
+	return p, problem
+}
+
+func (e *effects) park(op command.PoolPark) command.Reply {
+	if problem := checkReason(op.Reason, op.Actor); problem != nil {
+		return *problem
+	}
+	p, problem := e.findPartition(op.Pool, op.Partition)
+	if problem != nil {
+		return *problem
+	}
+	defer p.close()
+	s := e.m.state
+	switch {
+	case s.isParked(op.Pool, int(op.Partition)):
+		return command.OK()
+	case len(s.parkedOf(op.Pool)) >= command.MaxParked:
+		return command.Errorf(command.CodeLimit, "pool %s has %d parked partitions, which is the limit",
+			quote(op.Pool), command.MaxParked)
+	}
+	s.parked.Put(pinKey{op.Pool, op.Partition}, parkRecord{op.Reason, op.Actor, s.now})
+	p.change()
+	p.advance()
+	return command.OK()
+}
+
+func (e *effects) resume(op command.PoolResume) command.Reply {
+	p, problem := e.findPartition(op.Pool, op.Partition)
+	if problem != nil {
+		return *problem
+	}
+	defer p.close()
+	if s := e.m.state; s.isParked(op.Pool, int(op.Partition)) {
+		s.parked.Remove(pinKey{op.Pool, op.Partition})
+		p.change()
+	}
+	p.clearBlame(op.Partition)
+	p.advance()
+	return command.OK()
+}
+
+// failureTables are the tables that machine version 16 added to pools.
+type failureTables struct {
+	conditions *table.Map[workerKey, conditionRecord]
+	trust      *table.Map[string, trustRecord]
+	blame      *table.Map[string, blameRecord]
+	grantMarks *table.Map[string, []grantMark]
+	parked     *table.Map[pinKey, parkRecord]
+}
+
+func newFailureTables(j *table.Journal) failureTables {
+	return failureTables{
+		newConditionTable(j), newTrustTable(j), newBlameTable(j), newGrantMarkTable(j), newParkTable(j),
+	}
+}
+
+func (t *failureTables) list() []table.Table {
+	return []table.Table{t.conditions, t.trust, t.blame, t.grantMarks, t.parked}
+}
+
+// removeFailures removes the rows that a pool without workers has in those tables.
+func (s *state) removeFailures(pool string) {
+	s.trust.Remove(pool)
+	s.blame.Remove(pool)
+	s.grantMarks.Remove(pool)
+	for _, partition := range s.parkedOf(pool) {
+		s.parked.Remove(pinKey{pool, partition})
+	}
+}

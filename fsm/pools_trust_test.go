@@ -1,0 +1,321 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// With -v, the tests in this file print their figures beside those of machine version 15.
+
+func TestCrashLoopStopsCostingRequests(t *testing.T) {
+	t.Parallel()
+	type shares struct{ firstMinute, fromThird float64 }
+	for _, seconds := range moreIfFull([]int64{1, 8, 60}, 3, 20, 40) {
+		for name, bad := range map[string]unit{
+			"same ID": {}, "new IDs": {newIDs: true}, "grace": {grace: 30 * second},
+			"closes": {closes: true, newIDs: true}, "of 0.14": {old: true, newIDs: true},
+			"only with work": {needsWork: true},
+		} {
+			bad.lifetime, name = seconds*second, fmt.Sprintf("%d s, %s", seconds, name)
+			old, got := besideVersion15(t, name, func(version uint32) shares {
+				f := newFleet(t, version, 4, unit{})
+				f.add(bad)
+				f.run(8 * minute)
+				if len(f.delayed) > 0 {
+					t.Errorf("%s: innocent partitions were delayed: %v", name, f.delayed)
+				}
+				return shares{f.percent(0, minute), f.percent(2*minute, 8*minute)}
+			})
+			limit := 1.0
+			if bad.needsWork { // It gets a share after each wait, and so costs one TTL in three minutes.
+				limit = 1.5
+			}
+			if got.fromThird >= limit || got.firstMinute > old.firstMinute+0.1 {
+				t.Errorf("%s: %+v percent were unserved, and %+v at version 15", name, got, old)
+			}
+		}
+	}
+}
+
+func TestCrashLoopInPoolsOfOtherSizes(t *testing.T) {
+	t.Parallel()
+	for _, healthy := range []int{1, 40} {
+		f := newFleet(t, NewestVersion, healthy, unit{})
+		f.add(unit{lifetime: 3 * second, newIDs: true})
+		f.run(3 * minute)
+		if got := f.percent(minute, 3*minute); got > 0 {
+			t.Errorf("beside %d workers, %.1f percent were unserved", healthy, got)
+		}
+	}
+}
+
+func TestOnlyEarlyDeathsDelayNewWorkers(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ lifetime, pause, least, most int64 }{
+		{5 * second, 0, 20 * second, 35 * second},
+		{115 * second, 0, 175 * second, 183 * second},
+		{125 * second, 0, 0, 3 * second},
+		{5 * second, 290 * second, 5 * second, 13 * second}, // the rest of the five minutes
+		{5 * second, 301 * second, 0, 3 * second},
+	} {
+		f := newFleet(t, NewestVersion, 4, unit{})
+		bad := f.add(unit{lifetime: c.lifetime})
+		f.run(c.lifetime + second - fleetTick)
+		bad.leaves = true
+		f.until(minute, func() bool { return !f.w.log.m.state.workers.Has(workerKey{"p", bad.name}) })
+		f.run(c.pause)
+		if took := f.until(5*minute, f.allOwn(f.add(unit{}))); took < c.least || took > c.most {
+			t.Errorf("%+v: a new worker waited for %d ms", c, took)
+		}
+	}
+}
+
+func TestDeployRightAfterCrash(t *testing.T) {
+	t.Parallel()
+	type cost struct{ moves, fullest int }
+	for _, loops := range []bool{false, true} {
+		for _, stopsFirst := range []bool{false, true} {
+			name := fmt.Sprintf("loops: %t, stops first: %t", loops, stopsFirst)
+			old, got := besideVersion15(t, name, func(version uint32) cost {
+				f := newFleet(t, version, 6, unit{})
+				bad := f.add(unit{lifetime: 50 * second})
+				f.run(51 * second)
+				bad.leaves = !loops
+				f.run(14 * second)
+				f.moves, f.fullest = 0, 0
+				for _, u := range f.units[:6] {
+					u.leaves = stopsFirst
+					f.run(second)
+					f.add(unit{})
+					f.run(4 * second)
+					u.leaves = true
+					f.run(2 * second)
+				}
+				return cost{f.moves, f.fullest}
+			})
+			if got.fullest > max(old.fullest, 256/6+1) || got.moves > old.moves+256/6 {
+				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+// The workers die if they have more than 60 partitions, so four are too few and eight are enough.
+func TestOverloadedPoolTakesNewWorkers(t *testing.T) {
+	t.Parallel()
+	for _, newIDs := range []bool{false, true} {
+		for _, after := range []int64{5, 20, 33, 47, 90} {
+			name := fmt.Sprintf("new IDs: %t, help after %d s", newIDs, after)
+			type result struct{ admission, unserved float64 }
+			old, got := besideVersion15(t, name, func(version uint32) result {
+				f := emptyFleet(t, version, 256)
+				for range 4 {
+					f.add(unit{newIDs: newIDs})
+					f.run(3 * second)
+				}
+				f.capacity, f.unserved = 60, nil
+				f.run(after * second)
+				help := []*unit{f.add(unit{}), f.add(unit{}), f.add(unit{}), f.add(unit{})}
+				took := f.until(3*minute, f.allOwn(help...))
+				f.run(3 * minute)
+				return result{float64(took) / second, f.percent(0, 3*minute)}
+			})
+			if got.admission > old.admission+fleetTTL/second || got.unserved > old.unserved+5 {
+				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+func TestCorrectedReleaseGetsPartitions(t *testing.T) {
+	t.Parallel()
+	for _, workers := range []int{1, 4} {
+		for _, seconds := range []int64{1, 8, 60} {
+			name := fmt.Sprintf("%d workers that die after %d s", workers, seconds)
+			type result struct{ unserved, recovery float64 }
+			old, got := besideVersion15(t, name, func(version uint32) result {
+				f := newFleet(t, version, workers, unit{})
+				replace := func(template unit) (added []*unit) {
+					for _, u := range f.units[len(f.units)-workers:] {
+						added = append(added, f.add(template))
+						f.run(3 * second)
+						u.leaves = true
+					}
+					return added
+				}
+				replace(unit{lifetime: seconds * second, newIDs: true})
+				f.run(5 * minute)
+				owns := f.allOwn(replace(unit{})...)
+				took := f.until(5*minute, func() bool { return owns() && f.unserved[len(f.unserved)-1] == 0 })
+				if len(f.delayed) > 0 {
+					t.Errorf("%s: innocent partitions were delayed: %v", name, f.delayed)
+				}
+				return result{f.percent(0, 5*minute), float64(took) / second}
+			})
+			if got.recovery > max(old.recovery, fleetTTL/second)+2 {
+				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+func TestBadPartitionIsBlamed(t *testing.T) {
+	t.Parallel()
+	type shares struct{ firstMinute, fromThird, fromTenth float64 }
+	for _, workers := range moreIfFull([]int{4}, 2, 3, 20) {
+		for name, template := range map[string]unit{
+			"same IDs": {}, "new IDs": {newIDs: true}, "closes": {closes: true},
+			"grace": {grace: 30 * second},
+		} {
+			name = fmt.Sprintf("%d workers, %s", workers, name)
+			old, got := besideVersion15(t, name, func(version uint32) shares {
+				f := newFleet(t, version, workers, template)
+				f.poison = 7
+				f.run(20 * minute)
+				if delete(f.delayed, 7); len(f.delayed) > 0 {
+					t.Errorf("%s: these partitions were delayed: %v", name, f.delayed)
+				}
+				return shares{
+					f.percent(0, minute), f.percent(2*minute, 10*minute), f.percent(10*minute, 20*minute),
+				}
+			})
+			// In the first minute, one restarted worker may be taken for a crash loop. In the end, one
+			// share is unserved for a TTL in every five minutes, if the partition can be told from others.
+			if got.firstMinute > old.firstMinute*1.2+0.5 || got.fromThird > old.fromThird+0.5 ||
+				workers > 3 && got.fromTenth > 1 {
+				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+func TestSuspectIsDelayedOnlyInPoolOf100(t *testing.T) {
+	t.Parallel()
+	for partitions, want := range map[uint32]int{99: 0, 100: 1} {
+		f := emptyFleet(t, NewestVersion, partitions)
+		for range 4 {
+			f.add(unit{})
+		}
+		f.run(minute)
+		f.poison = 7
+		f.run(5 * minute)
+		if len(f.delayed) != want || f.info("suspects") == 0 {
+			t.Errorf("%d partitions: %d suspects, delayed: %v", partitions, f.info("suspects"), f.delayed)
+		}
+		f.poison = -1
+		f.run(6 * minute)
+		if f.info("unserved") != 0 || f.w.log.m.state.blame.Len() != 0 {
+			t.Errorf("%d partitions: the repaired one is still unserved or blamed", partitions)
+		}
+	}
+}
+
+// Whatever kills workers without regard to their partitions, no grant is delayed.
+func TestInnocentPartitionsAreNotDelayed(t *testing.T) {
+	t.Parallel()
+	for i, template := range []unit{{}, {newIDs: true}, {closes: true}, {grace: 30 * second}} {
+		type size struct{ workers, bad int }
+		for _, c := range moreIfFull([]size{{4, 2}, {4, 4}, {12, 3}},
+			[]size{{3, 3}, {6, 4}, {12, 12}, {20, 10}, {40, 2}, {40, 5}, {40, 20}}...) {
+			f := newFleet(t, NewestVersion, c.workers, template)
+			for n, u := range f.units[:c.bad] {
+				u.lifetime = 2*second + int64(n*n%7)*2750
+			}
+			f.run(10 * minute)
+			if len(f.delayed) > 0 {
+				t.Errorf("%+v, case %d: these partitions were delayed: %v", c, i, f.delayed)
+			}
+		}
+	}
+}
+
+func TestRestartUnderSameIDCostsWhatItDid(t *testing.T) {
+	t.Parallel()
+	type cost struct {
+		moves    int
+		unserved float64
+	}
+	for _, grace := range []int64{0, 30 * second} {
+		for _, planned := range []bool{false, true} {
+			name := fmt.Sprintf("grace %d, planned: %t", grace, planned)
+			old, got := besideVersion15(t, name, func(version uint32) cost {
+				f := newFleet(t, version, 4, unit{grace: grace})
+				for _, u := range f.units {
+					if planned {
+						f.w.log.must(command.PoolLeave{Member: u.member, Restart: 30 * second})
+					}
+					f.crash(u)
+					f.run(20 * second)
+				}
+				return cost{f.moves, f.percent(0, 80*second)}
+			})
+			if got != old {
+				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+func TestFirstEarlyDeathKeepsGrace(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, NewestVersion, 4, unit{})
+	young := f.add(unit{grace: 30 * second})
+	f.run(20 * second)
+	share := f.owned(young)
+	f.moves = 0
+	f.crash(young)
+	f.run(15 * second)
+	if f.owned(young) != share || f.moves != share {
+		t.Errorf("it has %d of its %d partitions, after %d grants", f.owned(young), share, f.moves)
+	}
+}
+
+// Only one worker gives its session up, so no second failure drops the wait.
+func TestOutageOfClusterBlamesNoWorker(t *testing.T) {
+	t.Parallel()
+	for outage, lost := range map[int64]int64{0: 1, 20 * second: 0} {
+		f := newFleet(t, NewestVersion, 4, unit{})
+		young := f.add(unit{})
+		f.run(10 * second)
+		f.w.log.must(command.Outages{TotalMilliseconds: outage})
+		f.crash(young)
+		f.run(13 * second)
+		blamed := int64(f.w.log.m.state.blame.Len())
+		if f.info("lost_workers") != lost || blamed != lost || (f.owned(young) == 0) != (lost == 1) {
+			t.Errorf("outage of %d ms: %d lost, %d blamed, and the next process has %d partitions",
+				outage, f.info("lost_workers"), blamed, f.owned(young))
+		}
+	}
+}
+
+func TestWhichEndsOfSessionsAreDeaths(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		end  func(command.PoolMember) []command.Op
+		lost int64
+	}{
+		"expired": {func(command.PoolMember) []command.Op { return nil }, 1},
+		"closed": {func(m command.PoolMember) []command.Op {
+			return []command.Op{command.SessionClose{Session: m.Session}}
+		}, 0},
+		"crashed": {func(m command.PoolMember) []command.Op {
+			return []command.Op{
+				command.PoolCondition{Member: m, Number: 1, Crashed: true},
+				command.SessionClose{Session: m.Session},
+			}
+		}, 1},
+		"killed": {func(m command.PoolMember) []command.Op {
+			return []command.Op{command.SessionKill{Session: m.Session, Reason: "test"}}
+		}, 0},
+	} {
+		f := newFleet(t, NewestVersion, 2, unit{})
+		f.crash(f.units[0])
+		f.w.log.must(append(c.end(f.units[0].member), command.Expire{})...)
+		f.run(12 * second)
+		if got := f.info("lost_workers"); got != c.lost {
+			t.Errorf("%s: %d workers were lost", name, got)
+		}
+	}
+}
