@@ -59,6 +59,7 @@ func TestOnceBeforeTheFinalizationRefusesWhatNeedsIt(t *testing.T) {
 			}
 		}
 		o.want(client.Ran, o.first, "0")
+		time.Sleep(time.Second) // the node releases the mark's lock only after its reply
 		left := result(o.other.Info(ctx, "job#once:0")).ReservedFor
 		if left < 24*time.Hour-time.Minute || left > 24*time.Hour {
 			o.t.Errorf("the default mark lasts for %v more", left)
