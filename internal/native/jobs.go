@@ -100,7 +100,8 @@ func parseJobDone(r request) (Call, *command.Reply) {
 	case o.failed || r.service.hasJobs():
 		return Call{Op: op}, o.problem()
 	case !job.worksWithLocks():
-		return Call{Op: op, filter: r.service.explainVersion}, nil
+		_, refusal := r.service.awaitJobs(r.who.Pipeline)
+		return Call{Op: op, filter: r.service.explainVersion}, refusal
 	}
 	return r.service.finishWithLocks(op)
 }

@@ -33,28 +33,33 @@ func (s *Service) explainVersion(reply command.Reply) command.Reply {
 		`see "coordd status"`, command.VersionJobs)
 }
 
+// awaitJobs is hasJobs for a node that may lag. A run may have begun at a node that has seen the
+// raise, and must then be continued with the same ops.
+func (s *Service) awaitJobs(pipeline *Pipeline) (hasJobs bool, refusal *command.Reply) {
+	if s.hasJobs() {
+		return true, nil
+	}
+	if err := s.catchUp(s.killed, pipeline); err != nil {
+		return false, new(Refusal(err))
+	}
+	return s.hasJobs(), nil
+}
+
 // adaptJob returns the call for the acquire of a job at the cluster's machine version.
 func (s *Service) adaptJob(call Call) (Call, *command.Reply) {
 	a := call.job
-	if s.hasJobs() {
-		return call, nil
+	if hasJobs, refusal := s.awaitJobs(a.caller.Pipeline); hasJobs || refusal != nil {
+		return call, refusal
 	}
-	if !a.job.worksWithLocks() || a.Op.By.Session.IsZero() {
-		if call.Wait != nil {
-			call.Wait = checkedWait{a, func(_ context.Context, _ uint64, reply command.Reply) command.Reply {
-				return s.explainVersion(reply)
-			}}
-		}
-		return call.then(s.explainVersion), nil
+	if a.job.worksWithLocks() && !a.Op.By.Session.IsZero() {
+		return s.acquireWithLocks(call)
 	}
-	// An earlier attempt may have reached a node that has seen the raise.
-	if err := s.catchUp(s.killed, a.caller.Pipeline); err != nil {
-		return Call{}, new(Refusal(err))
+	if call.Wait != nil {
+		call.Wait = checkedWait{a, func(_ context.Context, _ uint64, reply command.Reply) command.Reply {
+			return s.explainVersion(reply)
+		}}
 	}
-	if s.hasJobs() {
-		return call, nil
-	}
-	return s.acquireWithLocks(call)
+	return call.then(s.explainVersion), nil
 }
 
 // acquireWithLocks reads the mark, acquires the job's lock, and reads the mark again. The node must

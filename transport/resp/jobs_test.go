@@ -9,7 +9,9 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // beforeJobs is the machine version of a cluster whose upgrade is not finalized.
@@ -370,4 +372,54 @@ func TestOperatorsListAndForgetJobs(t *testing.T) {
 	ops.wantShown("JOB.FORGET a:* REASON again CURSOR "+cursor, `"cursor" "" "removed" :2`, "-")
 	ops.wantShown("JOB.LIST", "b:2", "a:")
 	a.callJob("a:1", "TICK t").succeed()
+}
+
+// The runs of one connection share their commits, as plain acquires and closes do.
+func TestRunsShareLogEntries(t *testing.T) {
+	for _, version := range []uint32{beforeJobs, command.VersionJobs} {
+		withDelayCluster(t, 1, version, func(c delayCluster) {
+			const runs = 100
+			g := c.connect(0)
+			var calls []jobCall
+			var acquires, marks string
+			for i := range runs {
+				calls = append(calls, g.callJob(fmt.Sprint("job", i), "TICK 1"))
+				acquires += request(calls[i].acquire(""))
+			}
+			before := c.Node(0).Status().AppliedIndex
+			go g.send(acquires)
+			for _, call := range calls {
+				marks += request(call.done(g.next()))
+			}
+			go g.send(marks)
+			for range runs {
+				g.wantNext("+OK")
+			}
+			if entries := c.Node(0).Status().AppliedIndex - before; entries > runs/4 {
+				t.Errorf("version %d: %d runs took %d entries", version, runs, entries)
+			}
+		})
+	}
+}
+
+// unraisedNode is a follower that applies the raise of the machine version only in a Sync.
+type unraisedNode struct{ syncFirstNode }
+
+func (n *unraisedNode) Status() transport.Status {
+	status := n.Node.Status()
+	if !n.synced.Load() {
+		status.MachineVersion = beforeJobs
+	}
+	return status
+}
+
+func TestLaggingNodeContinuesRunWithSameOps(t *testing.T) {
+	t.Parallel()
+	node := &unraisedNode{syncFirstNode{Node: transporttest.NewFrozenNode()}}
+	current := openDoorOver(t, node.Node, nil).dial()
+	lagging := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
+	current.callJob("job", "TICK 1").succeed()
+	late := current.callJob("job", "TICK 1").acquire("")
+	current.wantPrefix(late, "-DONE ")
+	lagging.wantShown(late, "-DONE ", "cancel")
 }
