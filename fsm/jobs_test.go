@@ -377,6 +377,41 @@ func TestMarksExpireInSlices(t *testing.T) {
 	}
 }
 
+// A deadline refers to its mark by 31 bits of the tick's hash.
+func TestTicksWithSameHashExpireSeparately(t *testing.T) {
+	var ticks []string
+	for i, seen := 0, map[uint32]string{}; ticks == nil; i++ {
+		tick := strconv.Itoa(i)
+		hash := markKeyOf("job", tick).prefix.Low
+		if other, found := seen[hash]; found {
+			ticks = []string{other, tick}
+		}
+		seen[hash] = tick
+	}
+	for first := range 2 {
+		l := jobLog(t, versions.Jobs)
+		early, late := jobAcquire("job", tickRun(ticks[first])), jobAcquire("job", tickRun(ticks[1-first]))
+		l.completeRun(early)
+		l.now++
+		l.completeRun(late)
+		l.expireAfter(testKeep - 1)
+		l.expectCode(late, command.CodeDone)
+		l.completeRun(early)
+	}
+}
+
+func TestMarkEndsLongestQueue(t *testing.T) {
+	l := jobLog(t, versions.Jobs)
+	call := jobAcquire("job", tickRun("1"))
+	done := l.startRun(call)
+	call.Acquire.WaitMilliseconds = 9000
+	l.fill(command.MaxWaitersPerLock, func(int) command.Op { return call })
+	l.must(done)
+	if _, _, names, waiters := l.m.Counts(); names+waiters != 0 {
+		t.Errorf("%d names and %d waiters are left", names, waiters)
+	}
+}
+
 func TestForgetRemovesWhatMatches(t *testing.T) {
 	for _, jobs := range []int{10, 100, 1000} {
 		l := jobLog(t, versions.Jobs)

@@ -63,8 +63,8 @@ session_ended, pool_changed and pool_worker (joined, left, lost, restarts, taken
 evicted, expired). Each hold begins and ends once, and the tokens of a name strictly rise.
 
 The first line of a snapshot has snapshot_id, index, term, cluster_id, cluster_name, now_ms,
-clock_offset_ms, state_hash, sessions, locks, names, waiters and servers. The others have name,
-database, value, token and remaining_ms (null without expiry).
+clock_offset_ms, state_hash, sessions, locks, names, waiters, marks and servers. The others have
+name, database, value, token and remaining_ms (null without expiry).
 
 verify writes one object. Its field damage lists a message for each finding.`
 

@@ -95,8 +95,13 @@ func told(name string, field, op reflect.Value) Fields {
 		return expiryFields(value)
 	case command.PoolMember, command.PoolCreate, command.PoolAlter:
 		return fieldsOf(field)
-	case command.ForceUnlock:
+	case command.ForceUnlock, command.JobRun:
 		return fieldsOf(field)
+	case command.HoldAcquire:
+		if field.Kind() == reflect.Struct { // part of a JobAcquire, so a search for the name finds it
+			return fieldsOf(field)
+		}
+		return one(Describe(value))
 	case command.Fingerprint:
 		return one(value.String())
 	case command.PoolPolicy:

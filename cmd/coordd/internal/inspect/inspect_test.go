@@ -338,3 +338,16 @@ func TestSecretsAreNeverShown(t *testing.T) {
 		}
 	}
 }
+
+func TestJobAcquireShowsItsLockAndRun(t *testing.T) {
+	line, err := json.Marshal(Describe(command.JobAcquire{
+		Acquire: command.HoldAcquire{Names: []string{"job"}}, Run: command.JobRun{Tick: "t"},
+	}))
+	var got struct {
+		Names []string
+		Tick  string
+	}
+	if err != nil || json.Unmarshal(line, &got) != nil || len(got.Names) != 1 || got.Tick != "t" {
+		t.Errorf("got %s, %v", line, err)
+	}
+}

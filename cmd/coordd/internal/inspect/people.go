@@ -86,8 +86,11 @@ func word(value any) string {
 
 // WriteSummary writes what a snapshot is, for people.
 func WriteSummary(out io.Writer, s Summary) error {
-	_, err := fmt.Fprintf(out, "snapshot %s of cluster %s (%s)\nindex %d, term %d, replicated time %d ms, state hash %s\n%d names, %d locks, %d sessions, %d waiters, %d servers\n",
-		s.SnapshotID, s.ClusterName, s.ClusterID, s.Index, s.Term, s.NowMs, s.StateHash, s.Names, s.Locks, s.Sessions, s.Waiters, len(s.Servers))
+	_, err := fmt.Fprintf(out, "snapshot %s of cluster %s (%s)\n"+
+		"index %d, term %d, replicated time %d ms, state hash %s\n"+
+		"%d names, %d locks, %d sessions, %d waiters, %d marks, %d servers\n",
+		s.SnapshotID, s.ClusterName, s.ClusterID, s.Index, s.Term, s.NowMs, s.StateHash,
+		s.Names, s.Locks, s.Sessions, s.Waiters, s.Marks, len(s.Servers))
 	return err
 }
 

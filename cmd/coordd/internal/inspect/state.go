@@ -21,6 +21,7 @@ type Summary struct {
 	Locks         int             `json:"locks"`
 	Names         int             `json:"names"`
 	Waiters       int             `json:"waiters"`
+	Marks         int             `json:"marks"`
 	Servers       []ServerRow     `json:"servers"`
 }
 
@@ -42,6 +43,7 @@ func (d *Directory) Summarise(machine *fsm.Machine) Summary {
 	return Summary{
 		SnapshotID: meta.ID, Index: meta.Index, Term: meta.Term, ClusterID: id, ClusterName: name, NowMs: machine.Now(), ClockOffsetMs: machine.ClockOffset(),
 		StateHash: fmt.Sprintf("%016x", hash), Sessions: sessions, Locks: locks, Names: names, Waiters: waiters, Servers: servers(meta.Configuration),
+		Marks: machine.JobUsage().Marks,
 	}
 }
 
