@@ -233,7 +233,7 @@ func (e *effects) finishJob(op command.JobDone) command.Reply {
 	return command.OK()
 }
 
-// hasReserved reports whether the mark of a run must be accepted for the hold id, whatever the room.
+// hasReserved reports whether the hold id may mark a run without a check of the room.
 func (s *reader) hasReserved(id command.WaiterID, run runRecord) bool {
 	if reserved, found := s.runs.Get(id); found {
 		return reserved.tick == run.tick

@@ -55,7 +55,8 @@ type forgetCursor struct {
 const forgetCursorFormat = "%x.%x.%x.%x.%x"
 
 func (c forgetCursor) String() string {
-	return fmt.Sprintf(forgetCursorFormat, c.revision, uint64(c.token), c.step, c.from.High, c.from.Low)
+	return fmt.Sprintf(forgetCursorFormat,
+		c.revision, uint64(c.token), c.step, c.from.High, c.from.Low)
 }
 
 func parseForgetCursor(cursor string) (c forgetCursor, ok bool) {

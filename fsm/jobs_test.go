@@ -390,7 +390,8 @@ func TestTicksWithSameHashExpireSeparately(t *testing.T) {
 	}
 	for first := range 2 {
 		l := jobLog(t, versions.Jobs)
-		early, late := jobAcquire("job", tickRun(ticks[first])), jobAcquire("job", tickRun(ticks[1-first]))
+		early := jobAcquire("job", tickRun(ticks[first]))
+		late := jobAcquire("job", tickRun(ticks[1-first]))
 		l.completeRun(early)
 		l.now++
 		l.completeRun(late)
@@ -417,7 +418,9 @@ func TestForgetRemovesWhatMatches(t *testing.T) {
 		l := jobLog(t, versions.Jobs)
 		l.completeRuns(jobs, 10, strconv.Itoa, tickRun("t"))
 		l.completeRuns(jobs, 1, func(i int) string { return fmt.Sprint("p", i) }, periodRun(1000))
-		lock := command.HoldAcquire{Names: []string{"old#once:3"}, TTLMilliseconds: 100, AtLeast: testKeep}
+		lock := command.HoldAcquire{
+			Names: []string{"old#once:3"}, TTLMilliseconds: 100, AtLeast: testKeep,
+		}
 		held := command.HoldAcquire{Names: []string{"held#once:3"}, TTLMilliseconds: testKeep}
 		l.must(lock, held)
 		l.expireAfter(100)

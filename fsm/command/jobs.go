@@ -22,7 +22,7 @@ const (
 	MaxJobPeriod   = MaxJobKeep
 )
 
-// MarkSeparator stands between the job and the tick in the name of a mark. A tick cannot contain it.
+// MarkSeparator separates the job and the tick in a mark's name. A tick cannot contain it.
 const MarkSeparator = "#once:"
 
 // MarkName returns the name under which permissions, patterns and LockInfo find the mark of a tick.

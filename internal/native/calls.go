@@ -28,8 +28,8 @@ type Call struct {
 	job    *Acquisition                      // if the call is the acquire of a job
 }
 
-// Step is an op whose reply does not go to the client. The listener passes the reply, or the refusal
-// of the op, to Answered before it handles that of the next op.
+// Step is an op whose reply does not go to the client. The listener passes the reply, or the
+// refusal of the op, to Answered before it handles that of the next op.
 type Step struct {
 	Op       command.Op
 	Answered func(command.Reply)

@@ -39,7 +39,7 @@ func (j *jobOptions) check(o *options, job, periodOnly string) {
 	o.check(j.run.Check(job))
 }
 
-// authorize checks the caller's right to the name of the mark, and adds the node's limit to the run.
+// authorize checks the caller's right to the mark's name, and adds the node's limit to the run.
 func (j *jobOptions) authorize(r request, job string) *command.Reply {
 	j.run.MaxStateBytes = r.service.maxStateBytes
 	account := r.who.Account

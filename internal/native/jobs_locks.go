@@ -106,8 +106,8 @@ func withMark(name string, acquired, mark command.Reply) command.Reply {
 	return acquired
 }
 
-// errDone tells the client to cancel its acquire. The node must not do that, because the request may
-// be a late copy of one whose client is working.
+// errDone tells the client to cancel its acquire. The node must not do that, because the request
+// may be a late copy of one whose client is working.
 func errDone(name string, acquired command.Reply) command.Reply {
 	details := new(command.Details).Bool("cancel", true)
 	if waiter, found := acquired.Lookup("waiter"); found {
