@@ -12,9 +12,11 @@ const (
 	maxNames     = 1000
 	maxNameBytes = 4096
 	maxMetaBytes = 1024
-	// minTime and day limit a TTL, max_hold and the time for which a mark is kept.
+	// minTime and day limit a TTL and max_hold.
 	minTime = 500 * time.Millisecond
 	day     = 24 * time.Hour
+	// maxKeep limits a period, and the time for which a mark is kept.
+	maxKeep = 400 * day
 )
 
 // manyNames returns distinct names of the run, in their order.
@@ -51,6 +53,9 @@ func argumentsBeyondTheLimits(r *run, s subject) {
 		"a long mark":               {"tick": r.tickFor(maxNameBytes + 1)},
 		"a job without a name":      {"tick": 1, "name": ""},
 		"a short keep":              {"tick": 1, "keep_ms": minTime - ms},
+		"a long keep":               {"tick": 1, "keep_ms": maxKeep + ms},
+		"a short period":            {"period_ms": time.Second - ms},
+		"a long period":             {"period_ms": maxKeep + ms},
 		"a job's negative wait":     {"tick": 1, "wait_ms": -2},
 		"a job's short TTL":         {"tick": 1, "ttl_ms": minTime - ms},
 		"a job's short max_hold":    {"tick": 1, "max_hold_ms": minTime - ms},
@@ -86,8 +91,10 @@ func argumentsAtTheLimits(r *run, s subject) {
 	h.leave(ok)
 
 	tick := r.tickFor(maxNameBytes)
-	s.once(r.name, tick, fields{"keep_ms": day}).entered().finish()
+	s.once(r.name, tick, fields{"keep_ms": maxKeep}).entered().finish()
 	s.once(r.name, tick).skips(alreadyDone)
+	s.oncePer(r.numbered(3), maxKeep, fields{"keep_ms": maxKeep}).entered().finish()
+	s.oncePer(r.numbered(3), maxKeep).skips(alreadyDone)
 
 	// On a busy machine, this time may be over before the block begins or ends.
 	shortest := fields{"max_hold_ms": minTime, "wait_ms": 0, "work_ms": 0}

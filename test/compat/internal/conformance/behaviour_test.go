@@ -35,8 +35,14 @@ var behaviours = []struct {
 	{"max-hold", maxHoldFreesTheLock},
 	{"done", doneHidesOnlyTheLossAtTheEnd},
 	{"once", onceMarksOnlyFinishedWork},
-	{"once-waits", onceWaitsAndExpires},
+	{"once-waits", onceWaits},
 	{"once-lost", onceAfterALoss},
+	{"once-keep", onceForgetsATickAfterKeep},
+	{"once-outage", onceMarksAfterAnOutage},
+	{"period", periodSkipsOnlyAfterASuccess},
+	{"period-half", periodEndsAtItsHalf},
+	{"period-wait", periodCountsFromTheCall},
+	{"period-lost", periodAfterALoss},
 	{"holder", holderAndMeta},
 	{"wait-lost", waitForALoss},
 	{"close", closeEndsOnlyWaits},
@@ -107,7 +113,9 @@ func (s subject) lose(name string) {
 
 func (s subject) down() {
 	s.r.Helper()
-	s.control("down", "", func() { s.tap.set(refuse("LOADING test", open, renew, lockInfo)) })
+	s.control("down", "", func() {
+		s.tap.set(refuse("LOADING test", open, renew, lockInfo, jobDone))
+	})
 }
 
 func (s subject) up() {
@@ -380,7 +388,7 @@ func onceMarksOnlyFinishedWork(r *run, s subject) {
 	s.once(r.name, "3").skips(runningElsewhere)
 }
 
-func onceWaitsAndExpires(r *run, s subject) {
+func onceWaits(r *run, s subject) {
 	first := s.once(r.name, "1").entered()
 	copies := []*hold{s.once(r.name, "1", briefly), s.once(r.name, "1", briefly)}
 	s.once(r.name, "1", fields{"wait_ms": 300 * time.Millisecond}).skips(runningElsewhere)
@@ -526,7 +534,8 @@ func hookReportsEachEvent(r *run, s subject) {
 	s.once(b, "1", briefly).entered().finish()
 	s.reports("granted", "", b)
 	s.reports("released", "", b)
-	s.cycle(r.name) // so nothing was reported for the mark
+	s.once(b, "1").skips(alreadyDone)
+	s.cycle(r.name) // so nothing was reported for the mark, or for the run that was done
 	s.reports("granted", "", r.name)
 }
 

@@ -47,19 +47,34 @@ func (h *hold) woken() {
 	}
 }
 
-// mark returns the name of the lock that records a finished tick.
+// mark returns the name under which clients of 0.14 find a finished tick.
 func mark(job, tick string) string { return job + "#once:" + tick }
 
 // once begins a call of once. Its wait is zero unless the options have another.
 func (l locker) once(job, tick string, options ...fields) *hold {
 	l.r.Helper()
+	l.r.needsJobsAndPools()
 	return l.start(job, append([]fields{noWait, {"tick": tick}}, options...)...)
+}
+
+// oncePer is like once, with a period instead of a tick.
+func (l locker) oncePer(job string, period time.Duration, options ...fields) *hold {
+	l.r.Helper()
+	l.r.needsJobsAndPools()
+	return l.start(job, append([]fields{noWait, {"period_ms": period}}, options...)...)
 }
 
 // finish ends the work of once without an error.
 func (h *hold) finish() {
 	h.r.Helper()
-	if got := h.leave(ok).Get("outcome"); got != ran {
+	h.send("leave")
+	h.hasRun()
+}
+
+// hasRun expects once to report that it has run its work.
+func (h *hold) hasRun() {
+	h.r.Helper()
+	if got := h.expect("once", h.await("left"), ok).Get("outcome"); got != ran {
 		h.r.Fatalf("once gave %q after its work, want %s", got, ran)
 	}
 }

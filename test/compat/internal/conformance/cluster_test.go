@@ -23,7 +23,7 @@ const (
 	prefix        = "suite:"
 	leastCommands = "session.open session.renew session.close lock.acquire lock.await " +
 		"semaphore.acquire info"
-	// fullUser may also lock several names, and call once and holder.
+	// fullUser may also lock several names, and call holder.
 	fullUser     = "full"
 	fullCommands = leastCommands + " lock.macquire lock.info"
 	// password is that of every user of the suite. A URL must encode it.
@@ -118,6 +118,20 @@ func (r *run) do(command ...string) (reply wire.Value) {
 		return err
 	}))
 	return reply
+}
+
+// hasJobsAndPools reports whether the nodes know the requests that once and pools send.
+func (r *run) hasJobsAndPools() bool {
+	r.Helper()
+	return *releaseFlag == "" || r.do("JOB.LIST", "COUNT", "1").Err() == nil
+}
+
+// needsJobsAndPools skips the rest of a case on the nodes of a release without those requests.
+func (r *run) needsJobsAndPools() {
+	r.Helper()
+	if !r.hasJobsAndPools() {
+		r.Skip("the nodes must be upgraded first")
+	}
 }
 
 func isError(reply wire.Value, codes ...string) bool {

@@ -21,8 +21,8 @@
 //     "entered" with the token and the names, "signalled" if the block is told of a loss, and
 //     "left" with the outcome. The block lasts for work_ms, or until leave. With cancel_after_us,
 //     the hold is interrupted or cancelled after that time.
-//   - With "tick" and keep_ms, hold calls once. Its "left" has the result in "outcome": ran,
-//     already-done or running-elsewhere.
+//   - With "tick" or period_ms, and keep_ms, hold calls once. Its "left" has the result in
+//     "outcome": ran, already-done or running-elsewhere.
 //   - done calls the method of that name, and answers "did".
 //   - wait_lost waits for the loss, for timeout_ms or without a limit, while other commands are
 //     served. It answers "waited", with 0 or 1 in "lost".

@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnceMarksAreSharedBetweenInterfaces(t *testing.T) {
-	eachAsFullUser(t, func(r *run) {
+	each(t, func(r *run) {
 		const tick = "2027-01-05T02:00 ü€😀"
 		var others []locker
 		for _, p := range suite.programs {
@@ -28,7 +28,7 @@ func TestOnceMarksAreSharedBetweenInterfaces(t *testing.T) {
 }
 
 func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
-	eachAsFullUser(t, func(r *run) {
+	each(t, func(r *run) {
 		l, w := r.locker(), r.ownWorker()
 		r.locker().once(r.name, "1", fields{"ttl_ms": shortTTL}).entered()
 		w.Kill()

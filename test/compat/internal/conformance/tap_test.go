@@ -24,6 +24,7 @@ const (
 
 	acquireAll = "LOCK.MACQUIRE"
 	lockInfo   = "LOCK.INFO"
+	jobDone    = "JOB.DONE"
 )
 
 // call is a request that a tap has seen.
