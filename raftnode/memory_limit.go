@@ -57,6 +57,16 @@ func memoryNotices(usage fsm.Usage) []string {
 		float64(usage.Used)/(1<<20), float64(usage.Limit)/(1<<20), effect)}
 }
 
+// markNotices is memoryNotices for the share of the limit that the marks of jobs may use.
+func markNotices(usage fsm.Usage) []string {
+	if !reaches(usage, warnPercent) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the marks of jobs take %.1f MiB of their limit of %.1f MiB, at "+
+		"which new runs are refused with OOM; see coordd jobs",
+		float64(usage.Used)/(1<<20), float64(usage.Limit)/(1<<20))}
+}
+
 func (n *Node) memoryLimitAnswer() []byte {
 	return binary.AppendVarint(nil, n.config.MaxStateMemory)
 }

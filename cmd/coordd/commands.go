@@ -52,6 +52,7 @@ func init() {
 			{"overruns", lockcmd.OverrunsCommand.Summary, lockcmd.RunOverruns},
 			{"watch", lockcmd.WatchCommand.Summary, lockcmd.RunWatch},
 			{"sessions", lockcmd.SessionsCommand.Summary, lockcmd.RunSessions},
+			{"jobs", lockcmd.JobsCommand.Summary, lockcmd.RunJobs},
 			{"force-unlock", lockcmd.ForceUnlockCommand.Summary, lockcmd.RunForceUnlock},
 		}},
 		{"Set up a cluster", []subcommand{

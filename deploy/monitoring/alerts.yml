@@ -128,6 +128,15 @@ groups:
         annotations:
           summary: "{{ $labels.job }} will soon refuse new locks: the state is near its memory limit"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddstatememorynearlyfull
+      - alert: CoorddJobMarksNearlyFull
+        # Marks may use half of each limit.
+        expr: >-
+          max by (job) (coordd_job_memory_bytes / (coordd_max_state_memory_bytes > 0)) > 0.4
+          or max by (job) (coordd_job_state_bytes / (coordd_max_state_bytes > 0)) > 0.4
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }} will soon refuse scheduled jobs: their marks are near the limit"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddjobmarksnearlyfull
       - alert: CoorddWrongPasswords
         expr: sum by (job) (increase(coordd_wrong_passwords_total[5m])) > 10
         labels: {severity: ticket}

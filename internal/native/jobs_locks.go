@@ -28,8 +28,8 @@ func (s *Service) explainVersion(reply command.Reply) command.Reply {
 	if reply.Code != command.CodeGeneric || s.hasJobs() {
 		return reply
 	}
-	return errorf("a job with a period, with a keep above 24 hours or without a session needs the "+
-		"finalization of the cluster's upgrade to machine version %d; nothing was done; "+
+	return errorf("a job with a period, with a keep above 24 hours, without a session or over HTTP "+
+		"needs the finalization of the cluster's upgrade to machine version %d; nothing was done; "+
 		`see "coordd status"`, command.VersionJobs)
 }
 
@@ -51,7 +51,7 @@ func (s *Service) adaptJob(call Call) (Call, *command.Reply) {
 	if hasJobs, refusal := s.awaitJobs(a.caller.Pipeline); hasJobs || refusal != nil {
 		return call, refusal
 	}
-	if a.job.worksWithLocks() && !a.Op.By.Session.IsZero() {
+	if a.job.worksWithLocks() && !a.Op.By.Session.IsZero() && !a.caller.NeedsJobsVersion {
 		return s.acquireWithLocks(call)
 	}
 	if call.Wait != nil {

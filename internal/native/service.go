@@ -145,6 +145,9 @@ type Caller struct {
 	// RetriesByOwner makes an acquire with an owner continue that owner's earlier attempt, even
 	// without a session. It is set for HTTP requests, and is valid only with Do.
 	RetriesByOwner bool
+	// NeedsJobsVersion refuses jobs before the finalization, when a client would have to repeat an
+	// unchecked grant and cancel an acquire that is done. It is set for HTTP requests.
+	NeedsJobsVersion bool
 }
 
 // actor identifies the caller in logs and lock histories.

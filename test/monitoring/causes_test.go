@@ -86,7 +86,7 @@ func (w *world) startGuarded(name, limit string) guardedNode {
 		"--data-dir", filepath.Join(folder, "data"), "--bootstrap-expect", "1", "--gossip-addr", "off",
 		"--peer-addr", "127.0.0.1:0", "--redis-addr", addresses[0], "--http-addr", addresses[1],
 		"--tls-cert", filepath.Join(node, "server.pem"), "--tls-key", filepath.Join(node, "server.key"),
-		"--user", "metrics:secret", limit}})
+		"--user", "metrics:secret", "--operator", "operator:secret", limit}})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -59,6 +59,8 @@ func TestAlerts(t *testing.T) {
 	p.awaitAlert("CoorddLeaseRequestRefused")
 	w.releaseLate()
 	p.awaitAlert("CoorddLockOverrun")
+	w.fillWithMarks(p, w.sizeLimited)
+	w.fillWithMarks(p, w.memoryLimited)
 	w.fill(w.sizeLimited, strings.Repeat("x", 10_000))
 	p.awaitAlert("CoorddStateNearlyFull")
 	w.fill(w.memoryLimited, "x"+strings.Repeat(" x", 999))

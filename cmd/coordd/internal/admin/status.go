@@ -193,7 +193,7 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 
 func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {
 	t := table.New(env.Color(), "ENDPOINT", "NODE", "ROLE", "READY", "TERM", "COMMIT", "APPLIED",
-		"NAMES", "LOCKS", "SESSIONS", "WAITERS", "UPTIME", "VERSION")
+		"NAMES", "LOCKS", "SESSIONS", "WAITERS", "MARKS", "UPTIME", "VERSION")
 	var notes []string
 	for _, answer := range answers {
 		s := answer.Status
@@ -206,6 +206,7 @@ func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {
 			readyCell(s.Ready), table.Number(s.Term), table.Number(s.CommitIndex),
 			table.Number(s.AppliedIndex),
 			table.Number(s.Names), table.Number(s.Locks), table.Number(s.Sessions), table.Number(s.Waiters),
+			table.Number(s.JobMarks),
 			table.Plain(table.Age(time.Since(s.StartedAt))), table.Plain(table.Printable(s.Version)))
 		if !s.Ready && s.ReadyReason != "" {
 			notes = append(notes, fmt.Sprintf("%s is not ready: %s", answer.Endpoint, s.ReadyReason))

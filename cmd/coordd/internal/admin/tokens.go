@@ -3,10 +3,8 @@ package admin
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
@@ -83,9 +81,7 @@ func RunTokens(ctx context.Context, env *cli.Env, arguments []string) error {
 	if err != nil || !raises {
 		return err
 	}
-	if cli.IsTerminal(env.Stdin) {
-		r.answers = bufio.NewScanner(env.Stdin)
-	}
+	r.answers = env.Answers()
 	request, err := r.confirmRaise(ctx, env, status, time.Now())
 	if request == nil {
 		return err
@@ -163,18 +159,5 @@ func (r *raiseRequest) confirmWarning(
 	if given {
 		return nil
 	}
-	if r.answers == nil {
-		return options.Usagef("nothing was changed; add %s to confirm", flag)
-	}
-	fmt.Fprint(env.Stderr, "Type yes to continue: ")
-	agreed := make(chan bool, 1)
-	go func() { agreed <- r.answers.Scan() && strings.TrimSpace(r.answers.Text()) == "yes" }()
-	select {
-	case yes := <-agreed:
-		if yes {
-			return nil
-		}
-	case <-ctx.Done(): // a signal does not interrupt the read
-	}
-	return errors.New("the raise was not confirmed, and nothing was changed")
+	return env.Confirm(ctx, r.answers, flag)
 }

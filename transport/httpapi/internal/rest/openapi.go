@@ -49,7 +49,8 @@ func Document() []byte {
 		"security": []any{object{}, object{"basic": []any{}}},
 		"tags": []any{
 			object{"name": "sessions"}, object{"name": "locks"}, object{"name": "elections"},
-			object{"name": "pools"}, object{"name": "events"}, object{"name": "cluster"},
+			object{"name": "jobs"}, object{"name": "pools"}, object{"name": "events"},
+			object{"name": "cluster"},
 		},
 		"components": object{
 			"schemas": schemas,

@@ -109,7 +109,8 @@ func TestLimitsOfNumbers(t *testing.T) {
 				got := s.do(method, path, body, secret...)
 				refusedHere := got.status == 400 && strings.HasPrefix(got.text("message"),
 					f.name+" must be a whole number")
-				if refusedHere == good || good && got.status == 400 {
+				ofGrant := f.name == "began_ms" // only the value of a grant is valid
+				if refusedHere == good || good && got.status == 400 && !ofGrant {
 					t.Errorf("%s %s %s with %s %s: %d %v", method, path, body, f.name, value, got.status, got.body)
 				}
 			}
@@ -152,6 +153,12 @@ func exampleOf(r *route, f field, value, session, token string) (method, path, b
 		if r.id != "cancelLock" {
 			add("owner", fmt.Sprintf("%q", "o"+f.name+value))
 		}
+	}
+	if f.name == "keep_ms" || f.name == "age_ms" || r.id == "finishJob" {
+		add("period_ms", fmt.Sprint(int64(command.MaxJobPeriod)))
+		add("token", fmt.Sprintf("%q", token))
+		add("began_ms", "1")
+		add("keep_ms", fmt.Sprint(int64(command.MaxJobKeep)))
 	}
 	if f.name == "low" {
 		add("request", fmt.Sprint(int64(maxSafe)))

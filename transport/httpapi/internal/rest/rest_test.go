@@ -81,6 +81,7 @@ func TestEveryOperationAnswersAsTheDocumentSays(t *testing.T) {
 	s.elections(id, with)
 	s.pools(id, with)
 	s.cluster()
+	s.jobs()
 	s.native("MOVE.CREATE", "shop", "redis://r:6379", "0", "moved:")
 	s.expect(s.want(200, "GET", "/v1/moves", ""), "redis", "moves", 0, "side")
 	s.want(200, "GET", "/v1/events?after=1-0&count=3&prefix=j&name=x&name=y&lost=false", "")

@@ -52,7 +52,7 @@ var streamRoute = &route{command: "EVENTS.SUBSCRIBE", fields: append([]field{fAf
 var routes = func() (all []*route) {
 	for _, family := range [][]*route{
 		sessionRoutes, lockRoutes, electionRoutes, poolRoutes, eventRoutes, clusterRoutes, moveRoutes,
-		inspectionRoutes,
+		inspectionRoutes, jobRoutes,
 	} {
 		all = append(all, family...)
 	}

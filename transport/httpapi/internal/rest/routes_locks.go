@@ -72,9 +72,12 @@ var lockRoutes = []*route{
 		answer: answer{status: http.StatusOK, shape: historyShape, says: "past holders"}},
 	{method: http.MethodPost, pattern: "/v1/locks/{name}/acquire", id: "acquireLock", command: "LOCK.ACQUIRE", group: "locks",
 		summary: "Acquires a lock, and optionally waits in its queue. If the client disconnects, it " +
-			"leaves the queue, unless the request has a number.",
-		fields: acquireFields(fName, field{name: "mode", in: inBody, kind: choice, words: map[string][]string{"exclusive": nil, "shared": {"SHARED"}},
-			about: "exclusive by default; shared holders do not exclude each other"}),
+			"leaves the queue, unless the request has a number. With tick or period_ms, it starts a " +
+			"run of a job, unless that run is done.",
+		fields: append(acquireFields(fName, field{name: "mode", in: inBody, kind: choice,
+			words: map[string][]string{"exclusive": nil, "shared": {"SHARED"}},
+			about: "exclusive by default; shared holders do not exclude each other",
+		}), jobAcquireFields...),
 		one: oneOwner, answer: grantAnswer},
 	{method: http.MethodPost, pattern: "/v1/locks/{name}/await", id: "awaitLock", command: "LOCK.AWAIT", group: "locks",
 		summary: "Returns the result of a waiting acquire: its grant, its error, or its queue " +

@@ -139,7 +139,9 @@ var (
 	grantShape = &shape{"Grant", "A lock that is held.", []property{
 		pToken, pRemaining, pNow, pDeadline, pWaiter, pMode, pName, {name: "names", is: manyTexts, about: "all names of the grant"}, pCount,
 		{name: "until_ms", is: aNumber, about: "cluster time at which max_hold_ms ends it, 0 for none"},
-		pWaited, pPermits, pLimit}}
+		pWaited, pPermits, pLimit,
+		{name: "began_ms", is: aNumber, rare: true,
+			about: "only for a job: the value to send with done, or 0 for a tick"}}}
 	placeShape = &shape{"Place", "A position in the queue. Use await to get the result.", []property{
 		pQueued, pWaiter, pName, pNow, {name: "deadline_ms", is: aNumber,
 			about: "cluster time at which the wait times out"}}}

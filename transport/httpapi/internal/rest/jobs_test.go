@@ -1,0 +1,130 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
+	"github.com/coordd/coordd/transport"
+)
+
+const (
+	acquireNightly = "/v1/locks/nightly/acquire"
+	finishNightly  = "/v1/jobs/nightly/done"
+)
+
+// jobs runs a job, lists it, forgets it, and runs it again.
+func (s *service) jobs() {
+	const run = `{"ttl_ms":9000,"tick":"monday","keep_ms":60000}`
+	token := s.want(200, "POST", acquireNightly, run).text("token")
+	s.refuse(409, "held", "POST", acquireNightly, run)
+	for range 2 {
+		s.want(204, "POST", finishNightly, `{"token":"`+token+`","tick":"monday"}`)
+	}
+	s.refuse(409, "done", "POST", acquireNightly, run)
+	jobs, _ := s.want(200, "GET", "/v1/jobs?match=night*&count=5", "").body["jobs"].([]any)
+	if text := fmt.Sprint(jobs); len(jobs) != 1 || !strings.Contains(text, "tick:monday") {
+		s.t.Errorf("the jobs are %s", text)
+	}
+	const forget = `{"match":"nightly#once:*","reason":"again","cursor":%q}`
+	for cursor, first := "", true; first || cursor != ""; first = false {
+		cursor = s.want(200, "POST", "/v1/jobs/forget", fmt.Sprintf(forget, cursor)).text("cursor")
+	}
+	s.want(200, "POST", acquireNightly, run)
+}
+
+func TestFailedRunIsRetried(t *testing.T) {
+	s := open(t, nil)
+	const run = `{"ttl_ms":9000,"tick":"monday"}`
+	first := s.want(200, "POST", acquireNightly, run, key("a")...)
+	if again := s.want(200, "POST", acquireNightly, run, key("a")...); again.text("token") !=
+		first.text("token") {
+		t.Errorf("a retry got %v after %v", again.body, first.body)
+	}
+	s.want(200, "POST", "/v1/locks/nightly/release", `{"hold":"`+first.text("waiter")+`"}`)
+	s.want(200, "POST", acquireNightly, run, key("b")...)
+}
+
+func TestPeriodInSessionEndsWaitOfRival(t *testing.T) {
+	s := openAtVersion(t, command.VersionJobs)
+	id, with := s.session()
+	grant := s.want(200, "POST", acquireNightly,
+		fmt.Sprintf(`{"session":%q,"request":1,"period_ms":10000,"age_ms":20}`, id), with...)
+	const rival = `{"ttl_ms":9000,"period_ms":10000,"wait_ms":9000}`
+	waiting := s.later(t.Context(), acquireNightly, rival)
+	s.queued("nightly", 1)
+	s.want(204, "POST", finishNightly, fmt.Sprintf(
+		`{"session":%q,"token":%q,"period_ms":10000,"began_ms":%d,"close":true}`,
+		id, grant.text("token"), grant.number("began_ms")), with...)
+	if got := <-waiting; got.text("code") != "done" {
+		t.Errorf("the rival got %v", got.body)
+	}
+	s.refuse(410, "no_session", "GET", "/v1/sessions/"+id, "")
+	s.node.Advance(4 * time.Second)
+	s.refuse(409, "done", "POST", acquireNightly, rival)
+	s.node.Advance(2 * time.Second)
+	s.refuse(409, "done", "POST", acquireNightly, `{"ttl_ms":900,"period_ms":10000,"age_ms":2000}`)
+	s.want(200, "POST", acquireNightly, rival)
+}
+
+func TestWrongRunsAreRefused(t *testing.T) {
+	s := open(t, nil)
+	for _, c := range []struct{ path, body, field string }{
+		{acquireNightly, `{"ttl_ms":900,"tick":null}`, "tick"},
+		{acquireNightly, `{"ttl_ms":900,"tick":""}`, "tick"},
+		{acquireNightly, `{"ttl_ms":900,"period_ms":999}`, "period_ms"},
+		{acquireNightly, `{"ttl_ms":900,"tick":"a","period_ms":1000}`, "period_ms"},
+		{acquireNightly, `{"ttl_ms":900,"tick":"a","age_ms":1}`, "age_ms"},
+		{acquireNightly, `{"ttl_ms":900,"tick":"a","at_least_ms":1}`, "at_least_ms"},
+		{acquireNightly, `{"ttl_ms":900,"keep_ms":900}`, "tick"},
+		{finishNightly, `{"token":"5"}`, "tick"},
+		{finishNightly, `{"token":"5","period_ms":1000}`, "began_ms"},
+		{finishNightly, `{"token":"5","tick":"a","close":true}`, "session"},
+	} {
+		message := s.refuse(400, "bad_request", "POST", c.path, c.body).text("message")
+		if !strings.Contains(message, c.field) {
+			t.Errorf("%s: %q does not name %s", c.body, message, c.field)
+		}
+	}
+}
+
+func TestJobsNeedFinalization(t *testing.T) {
+	s := openAtVersion(t, command.VersionJobs-1)
+	s.node.Intercept = func(_ context.Context, ops []command.Op) error { // as a real node does
+		if command.SinceOf(ops[0]) >= command.VersionJobs {
+			return transport.Errorf(command.CodeGeneric, "the machine version is too old")
+		}
+		return nil
+	}
+	id, with := s.session()
+	for _, got := range []answered{
+		s.refuse(400, "bad_request", "POST", acquireNightly, `{"ttl_ms":900,"tick":"a"}`),
+		s.refuse(400, "bad_request", "POST", acquireNightly,
+			fmt.Sprintf(`{"session":%q,"tick":"a"}`, id), with...),
+	} {
+		if !strings.Contains(got.text("message"), "finalization") {
+			t.Errorf("got %v", got.body)
+		}
+	}
+}
+
+func TestQuotaRefusesNeitherMarkNorDone(t *testing.T) {
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{
+			{Name: "few", Passwords: []string{"f"}, Quota: access.Quota{Locks: 1}},
+		}
+	})
+	few := s.as("few", "f")
+	const run = `{"ttl_ms":9000,"tick":"monday"}`
+	token := s.want(200, "POST", acquireNightly, run, few...).text("token")
+	s.want(204, "POST", finishNightly, `{"token":"`+token+`","tick":"monday"}`, few...)
+	s.want(200, "POST", "/v1/locks/other/acquire", `{"ttl_ms":9000}`, few...)
+	s.refuse(409, "done", "POST", acquireNightly, run, few...)
+	s.refuse(429, "quota", "POST", acquireNightly, `{"ttl_ms":9000,"tick":"tuesday"}`, few...)
+	s.refuse(403, "no_permission", "POST", "/v1/jobs/forget", `{"match":"*","reason":"r"}`, few...)
+}
