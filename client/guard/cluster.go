@@ -104,7 +104,7 @@ func verifyPartition(ctx context.Context, cluster Asker, stale *StaleError) erro
 	}
 	result := wire.FieldsOf(answer.Elements[0])
 	switch {
-	case result.Text("mode") != "partition":
+	case result.Text("mode") != string(client.ModeExclusive):
 		return stale
 	case result.Flag("valid"):
 		return nil
