@@ -48,11 +48,11 @@ var pPartition = property{name: "partition", is: aNumber, about: "number of the 
 
 var keyOwnerShape = &shape{"KeyOwner", "The partition of a key, and its owner.", []property{
 	{name: "pool", about: "name of the pool"}, pIncarnation, pVersion, pPartition, pOwnerID,
-	pAddress, pPartToken, pPartState,
+	pAddress, pPartToken, pPartState, pParked,
 }}
 
 var (
-	poolProperties = []property{
+	poolProperties = join([]property{
 		pPool, pIncarnation, pPartitions,
 		{name: "zones", about: "ignored, apart or even"},
 		{name: "debounce_ms", is: aNumber, about: "delay between a join and the first move"},
@@ -65,12 +65,12 @@ var (
 		{name: "free", is: aNumber, about: "partitions without an owner"},
 		{name: "waiting", is: aNumber, about: "partitions whose hand-over has not begun yet"},
 		{name: "overdue", is: aNumber, about: "partitions that drain for longer than drain_ms"},
-		pWarmup, pBalance, pReport, pTolerance, pPreparing}
+		pWarmup, pBalance, pReport, pTolerance, pPreparing}, poolFailureProperties)
 	poolShape     = &shape{"Pool", "A pool of partitions that workers share.", poolProperties}
 	poolListShape = &shape{"PoolList", "The pools.", []property{
 		{name: "pools", is: objects, of: poolShape, about: "in no particular order"},
 	}}
-	workerShape = &shape{"Worker", "A member of a pool.", []property{
+	workerShape = &shape{"Worker", "A member of a pool.", join([]property{
 		pWorkerID, {name: "epoch", about: "ID of this membership"}, pSession, pZone,
 		{name: "weight", is: aNumber, about: "its share in proportion to those of others"}, pAddress,
 		{name: "state", about: "active, leaving or reserved"},
@@ -79,10 +79,10 @@ var (
 		{name: "owned", is: aNumber, about: "partitions that it owns"}, pDraining,
 		{name: "target", is: aNumber, about: "partitions that it should own"}, pSince,
 		{name: "starting", is: aFlag, rare: true, about: "true until it has reported its start"},
-		pPreparing, pWorkerLoad}}
+		pPreparing, pWorkerLoad}, workerFailureProperties)}
 	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{
 		{name: "workers", is: objects, of: workerShape, about: "in order of their ids"}, pHottest,
-	})}
+	}, poolFailureLists)}
 	memberShape = &shape{"PoolMember", "A worker, as a router sees it.",
 		[]property{pWorkerID, pZone, pAddress}}
 	ownedShape = &shape{"Partition", "Who owns a partition.", []property{
@@ -100,7 +100,7 @@ var (
 		pNextOwners, pReport}}
 	explanationShape = &shape{"Explanation", "Where a key is, and why.", []property{
 		{name: "pool", about: "name of the pool"}, pIncarnation, pVersion,
-		pPartition, pOwnerID, pAddress, pPartToken, pPartState,
+		pPartition, pOwnerID, pAddress, pPartToken, pPartState, pParked,
 		{name: "target", about: "id of the worker that should own it"},
 		{name: "standbys", is: manyTexts, about: "the next owners, in order of preference"},
 		{name: "text", about: "a human-readable explanation"}}}
