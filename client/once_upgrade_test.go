@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -41,9 +42,14 @@ func atBothVersions(t *testing.T, test func(*onceTest)) {
 	t.Run("newest", func(t *testing.T) { withOnce(t, test) })
 }
 
+// finalize tries again while the leader has not reconnected to a node that was restarted.
 func (o *onceTest) finalize() {
-	must(o.cluster.Node(o.cluster.AwaitLeader(-1)).FinalizeUpgrade(o.t.Context()))
-	time.Sleep(time.Second)
+	err := errors.New("not tried")
+	for attempt := 0; err != nil && attempt < 10; attempt++ {
+		err = o.cluster.Node(o.cluster.AwaitLeader(-1)).FinalizeUpgrade(o.t.Context())
+		time.Sleep(time.Second)
+	}
+	must(err)
 }
 
 func TestOnceBeforeTheFinalizationRefusesWhatNeedsIt(t *testing.T) {
