@@ -72,10 +72,11 @@ var rooms = []room{
 	{"client",
 		[]string{
 			"client", "transport/resp/wire", "ring", "internal/dial", "internal/pathcheck",
-			"internal/poolcondition", "internal/syncutil",
+			"internal/jobrun", "internal/poolcondition", "internal/syncutil",
 		},
 		[]string{"golang.org/x/sys/unix"},
 		"programs that link the client must not link a server"},
+	{"internal/jobrun", nil, only, "programs that link the client link it too"},
 	{"client/internal/conn", []string{"transport/resp/wire", "internal/dial", "internal/syncutil"},
 		only, "connections know no session, lock or pool"},
 	{"client/internal/lifecycle", nil, only, "it only decides; package client does the I/O"},
