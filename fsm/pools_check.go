@@ -11,7 +11,9 @@ import (
 // checkPartition answers a check of the fence POOL/NUMBER. ok is false if no such partition exists.
 // Locks and pools have separate names, so if a lock with the token lockToken has that name too,
 // only the partition's current token is answered here.
-func (v *view) checkPartition(one command.Check, lockToken command.Token) (_ command.Reply, ok bool) {
+func (v *view) checkPartition(
+	one command.Check, lockToken command.Token,
+) (_ command.Reply, ok bool) {
 	slash := strings.LastIndexByte(one.Name, '/')
 	if !v.s.atLeast(versions.Jobs) || slash < 0 || !one.Hold.Waiter.IsZero() {
 		return command.Reply{}, false

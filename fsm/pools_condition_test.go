@@ -157,7 +157,7 @@ func TestLoadIsBalancedAroundBasicWorker(t *testing.T) {
 		return (a.owner == basic.name) == (b.owner == basic.name)
 	})
 	if !kept || f.owned(busy) > 36 {
-		t.Errorf("the basic worker has %d partitions, and the busy one %d", f.owned(basic), f.owned(busy))
+		t.Errorf("the basic worker has %d partitions, the busy one %d", f.owned(basic), f.owned(busy))
 	}
 }
 

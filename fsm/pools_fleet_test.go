@@ -28,6 +28,8 @@ type fleet struct {
 	units []*unit
 	// poison kills its owner; -1 if there is none.
 	poison int
+	// poisonTakes is the time from its grant to the death, and poisonSince that of its last grant.
+	poisonTakes, poisonSince int64
 	// capacity is the number of partitions above which a process dies after 5 s; 0 for no limit.
 	capacity int
 
@@ -128,6 +130,9 @@ func (f *fleet) step(duration int64) {
 		}
 		if part.token != f.last[i].token {
 			f.moves++
+			if i == f.poison {
+				f.poisonSince = f.now
+			}
 		}
 		if owned[part.owner]++; part.owner != "" {
 			f.fullest = max(f.fullest, owned[part.owner])
@@ -202,7 +207,8 @@ func (f *fleet) dies(u *unit, owned int) bool {
 		u.overloadedAt = f.now
 	}
 	return u.lifetime > 0 && u.workingSince > 0 && f.now-u.workingSince >= u.lifetime ||
-		f.poison >= 0 && f.last[f.poison].owner == u.member.Worker && u.joinedAt < f.now ||
+		f.poison >= 0 && f.last[f.poison].owner == u.member.Worker && u.joinedAt < f.now &&
+			f.now-f.poisonSince >= f.poisonTakes ||
 		u.overloadedAt > 0 && f.now-u.overloadedAt >= 5*second
 }
 

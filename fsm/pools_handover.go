@@ -258,7 +258,8 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 		p.advance()
 	}
 	p.close()
-	return command.Map(text("released"), command.Integer(int64(len(released))), text("version"), command.Integer(int64(p.record.version)))
+	return command.Map(text("released"), command.Integer(int64(len(released))),
+		text("version"), command.Integer(int64(p.record.version)))
 }
 
 // grantPools makes the grants of partitions that had to wait for this entry, before any of its commands.

@@ -20,6 +20,7 @@ import (
 const (
 	soonMs           = 30_000 // an owner that outlives its grant by this long clears the count
 	minSuspectDeaths = 5
+	minSuspectStreak = 24
 	maxSuspects      = 10
 
 	// The grant of a single suspect is delayed only in a pool in which it is at most 1% of the work.
@@ -77,29 +78,37 @@ func (p *pool) setBlame(r blameRecord) {
 	}
 }
 
-func (r blameRecord) highest() (deaths uint32) {
-	for _, b := range r.partitions {
-		deaths = max(deaths, b.deaths)
+// suspects returns the partitions whose counts stand out, worst first. If workers die faster than
+// the pool rebalances, every partition counts many deaths, and only the streak tells them apart.
+func (r blameRecord) suspects() []blamedPartition {
+	suspects := r.leaders(minSuspectDeaths, func(b blamedPartition) uint32 { return b.deaths })
+	if suspects == nil {
+		return r.leaders(minSuspectStreak, func(b blamedPartition) uint32 { return b.streak })
 	}
-	return deaths
+	return suspects
 }
 
-// suspects returns the partitions that have more than half of the highest count, worst first. It
-// returns none if they are too many to be the cause.
-func (r blameRecord) suspects() (suspects []blamedPartition) {
-	highest := r.highest()
+// leaders returns the partitions that have more than half of the highest count, if that is at least
+// minimum. It returns nil if they are too many to be the cause.
+func (r blameRecord) leaders(
+	minimum uint32, count func(blamedPartition) uint32,
+) (leaders []blamedPartition) {
+	var highest uint32
 	for _, b := range r.partitions {
-		if highest >= minSuspectDeaths && 2*b.deaths > highest {
-			suspects = append(suspects, b)
+		highest = max(highest, count(b))
+	}
+	for _, b := range r.partitions {
+		if highest >= minimum && 2*count(b) > highest {
+			leaders = append(leaders, b)
 		}
-		if len(suspects) > maxSuspects {
+		if len(leaders) > maxSuspects {
 			return nil
 		}
 	}
-	slices.SortStableFunc(suspects, func(a, b blamedPartition) int {
-		return cmp.Compare(b.deaths, a.deaths)
+	slices.SortStableFunc(leaders, func(a, b blamedPartition) int {
+		return cmp.Compare(count(b), count(a))
 	})
-	return suspects
+	return leaders
 }
 
 // grantMark says that the grants from a token on were made at an instant, or up to grantMarkMs

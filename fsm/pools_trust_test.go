@@ -148,7 +148,9 @@ func TestCorrectedReleaseGetsPartitions(t *testing.T) {
 				replace(unit{lifetime: seconds * second, newIDs: true})
 				f.run(5 * minute)
 				owns := f.allOwn(replace(unit{})...)
-				took := f.until(5*minute, func() bool { return owns() && f.unserved[len(f.unserved)-1] == 0 })
+				took := f.until(5*minute, func() bool {
+					return owns() && f.unserved[len(f.unserved)-1] == 0
+				})
 				if len(f.delayed) > 0 {
 					t.Errorf("%s: innocent partitions were delayed: %v", name, f.delayed)
 				}
@@ -209,6 +211,33 @@ func TestSuspectIsDelayedOnlyInPoolOf100(t *testing.T) {
 		if f.info("unserved") != 0 || f.w.log.m.state.blame.Len() != 0 {
 			t.Errorf("%d partitions: the repaired one is still unserved or blamed", partitions)
 		}
+	}
+}
+
+func TestPartitionThatEndsCommandsIsSuspect(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, NewestVersion, 4, unit{closes: true})
+	f.poison, f.poisonTakes = 7, 750
+	took := f.until(5*minute, func() bool { return f.delayed[7] })
+	t.Logf("it was delayed after %d ms", took)
+	if took > 2*minute || len(f.delayed) != 1 || f.info("suspects") != 1 {
+		t.Errorf("after %d ms, there are %d suspects, and %v", took, f.info("suspects"), f.delayed)
+	}
+}
+
+func TestEarlyEndOfSessionIsDeath(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, NewestVersion, 2, unit{})
+	l := f.w.log
+	l.must(command.SessionOpenEarly{TTLMilliseconds: fleetTTL, EarlyMilliseconds: 3 * second})
+	session, opened := command.SessionID{Index: l.m.state.index}, l.m.state.now
+	l.must(command.PoolJoin{
+		Member: command.PoolMember{Pool: "p", Worker: "gossips", Session: session}, Weight: 1,
+	})
+	f.run(3 * second)
+	l.must(command.SessionEndEarly{Session: session, Renewed: opened})
+	if f.info("lost_workers") != 1 || f.info("wait_ms") != minWaitMs {
+		t.Errorf("%d were lost, and the wait is %d ms", f.info("lost_workers"), f.info("wait_ms"))
 	}
 }
 
