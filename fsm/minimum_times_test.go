@@ -22,7 +22,7 @@ func (l *testLog) runFor(name string, atLeast int64) {
 	l.must(command.HoldRelease{Name: name, Hold: command.HoldRef{Token: command.Token(token)}})
 }
 
-// expectFreeAt checks what replies say about a reserved name, and that it is free from an instant on.
+// expectFreeAt checks the replies about a reserved name, and that it is free from an instant on.
 func (l *testLog) expectFreeAt(name string, at command.Instant) {
 	l.t.Helper()
 	try := command.HoldAcquire{Names: []string{name}, TTLMilliseconds: 1000}
