@@ -140,6 +140,8 @@ type Run struct {
 	TTL     time.Duration
 	// Partitions is how many the pool has.
 	Partitions int
+	// BadWorkers says that the pool workload ran with workload.PoolPlan.BadWorkers.
+	BadWorkers bool
 	// ClockTolerance is by how much clocks may have been bent, as a fraction.
 	ClockTolerance float64
 	// Recovery is what happened after the last fault had ended.

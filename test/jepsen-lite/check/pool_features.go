@@ -18,9 +18,13 @@ type poolFeatures struct {
 	// commandGrants counts the partitions that were assigned to command workers, and harmed how often
 	// those were ended.
 	commandGrants, harmed int
+	// bad is PoolPlan.BadWorkers. The others count the notes of that feature.
+	bad                                   bool
+	unhealthy, waiting, parked, lateSyncs int
 }
 
 func poolFeaturesOf(run *Run) (f poolFeatures) {
+	f.bad = run.BadWorkers
 	for _, entry := range run.Log.Entries {
 		f.addEntry(entry)
 	}
@@ -30,6 +34,14 @@ func poolFeaturesOf(run *Run) (f poolFeatures) {
 			f.harmed++
 		case event.Op == workload.OpAssigned && workload.IsCommandWorker(event.Holder):
 			f.commandGrants++
+		case event.Op == workload.OpStatus && event.Value == "unhealthy":
+			f.unhealthy++
+		case event.Op == workload.OpStatus && event.Value == "waiting":
+			f.waiting++
+		case event.Op == workload.OpParked:
+			f.parked++
+		case event.Op == workload.OpLateSync:
+			f.lateSyncs++
 		}
 	}
 	return f
@@ -79,5 +91,8 @@ func (f poolFeatures) annotate(result Result) Result {
 		f.rebalances, f.reports)
 	add(f.harmed > 0, f.commandGrants,
 		"%d ownerships were those of commands, which were ended %d times", f.commandGrants, f.harmed)
+	add(f.bad, min(f.unhealthy, f.waiting, f.parked, f.lateSyncs),
+		"a worker was unhealthy %d times and waiting %d times, %d requests met a parked partition, "+
+			"and %d late copies of POOL.SYNC were answered", f.unhealthy, f.waiting, f.parked, f.lateSyncs)
 	return result
 }

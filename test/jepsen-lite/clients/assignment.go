@@ -133,9 +133,11 @@ func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent
 	}
 	around.Commands.Env =
 		localcluster.Login{CA: a.TLS.Authority, User: a.User, Password: a.Password}.Env()
-	if a.Operator != "" && slices.Contains(a.Workloads, "admin") {
+	if a.Operator != "" && slices.Contains(a.Workloads, "admin") || a.Pool.BadWorkers {
 		operator := a
-		operator.User, operator.Password = a.Operator, a.OperatorPassword
+		if a.Operator != "" {
+			operator.User, operator.Password = a.Operator, a.OperatorPassword
+		}
 		if around.Operator, err = operator.dial(ctx, clock, nil); around.Operator == nil {
 			return errors.Join(err, cluster.Close())
 		}

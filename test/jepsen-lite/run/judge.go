@@ -71,7 +71,7 @@ func (r *run) evidence(ctx context.Context) (*check.Run, error) {
 		return nil, err
 	}
 	evidence := &check.Run{Workloads: r.plan.Workloads, Events: events, Operations: operations, TTL: r.plan.TTL, Recovery: r.result}
-	evidence.Partitions = r.plan.Pool.Count()
+	evidence.Partitions, evidence.BadWorkers = r.plan.Pool.Count(), r.plan.Pool.BadWorkers
 	for _, fault := range r.verdict.Faults {
 		evidence.Faults = append(evidence.Faults, fault.Name)
 		if fault.Round > 0 {

@@ -106,6 +106,9 @@ func (p Plan) poolSwitches() (flags []string) {
 	if p.Pool.BalanceLoad {
 		flags = append(flags, "--balance-load")
 	}
+	if p.Pool.BadWorkers {
+		flags = append(flags, "--bad-workers")
+	}
 	if p.Pool.Commands {
 		flags = append(flags, "--command-workers")
 	}

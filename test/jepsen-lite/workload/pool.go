@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/client"
@@ -60,6 +62,8 @@ type PoolPlan struct {
 	BalanceLoad bool `json:"balance_load,omitempty"`
 	// Commands adds a worker under "coordd pool work" to each client process.
 	Commands bool `json:"commands,omitempty"`
+	// BadWorkers adds an unhealthy worker, a parked partition and late copies of POOL.SYNC.
+	BadWorkers bool `json:"bad_workers,omitempty"`
 }
 
 // Count is how many partitions the pool has.
@@ -85,6 +89,12 @@ func poolActor(ctx context.Context, a *Actor) {
 			const number = -1 // no other actor has it
 			runner := NewActor(a.Surroundings, a.workload, number)
 			commands.Go(func() { runner.runCommands(ctx, commandWorkerPrefix+a.Process) })
+		}
+		if a.Pool.BadWorkers {
+			parker := NewActor(a.Surroundings, a.workload, -2)
+			worker := NewActor(a.Surroundings, a.workload, -3)
+			commands.Go(func() { parker.parkInCycles(ctx) })
+			commands.Go(func() { worker.workAs(ctx, unhealthyWorker, 0) })
 		}
 		a.lookUpOwners(ctx)
 	case 1:
@@ -117,6 +127,7 @@ func (a *Actor) follow(ctx context.Context, router *client.Router) {
 		partition := a.Random.IntN(a.Pool.Count())
 		route := router.At(partition)
 		a.Record.Note(history.Event{Op: OpRouted, Key: PoolKey(partition), Holder: stream, ID: route.Owner.ID, Token: int64(route.Token), Number: route.Version})
+		a.noteParked(ctx, router)
 		a.sendRequest(ctx, web)
 		a.rest(ctx, 60*time.Millisecond)
 	}
@@ -131,13 +142,17 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 	for ctx.Err() == nil {
 		m := &membership{
 			actor: a, ctx: ctx, id: id, told: told, late: &late, owned: map[int]*ownership{},
-			requests: requests,
+			requests: requests, joined: make(chan struct{}),
 		}
 		if !m.join(ctx, grace) {
 			a.rest(ctx, 100*time.Millisecond)
 			continue
 		}
-		m.work(ctx)
+		if id == unhealthyWorker {
+			m.failAndRecover(ctx)
+		} else {
+			m.workFor(ctx, a.span(membershipSpan*time.Duration(max(1, a.Pool.Count()/movedAtOnce))))
+		}
 		m.part(ctx)
 		m.stopServing()
 		a.rest(ctx, 200*time.Millisecond)
@@ -152,6 +167,9 @@ type membership struct {
 	worker *client.Worker
 	keys   []string // one in each partition
 	late   *sync.WaitGroup
+
+	joined  chan struct{} // closed when worker is set
+	failing atomic.Bool   // the health check fails
 
 	serving  sync.Mutex // one request after the other
 	requests *history.Recorder
@@ -189,9 +207,9 @@ func (m *membership) join(ctx context.Context, grace time.Duration) bool {
 	}
 	config := client.WorkerConfig{
 		ID: m.id, Address: listener.Addr().String(), Grace: grace,
-		Session: client.SessionOptions{TTL: a.TTL}, ManualLoad: true,
+		Session: client.SessionOptions{TTL: a.TTL}, ManualLoad: true, Healthy: m.healthy,
 	}
-	if a.Gossip != nil && m.id != staticWorker { // gossip tells of one worker for each process
+	if a.Gossip != nil && m.id == "pool/"+a.Process { // gossip tells of one worker for each process
 		config.Gossip, config.Session.EarlyEnd = a.Gossip, a.Pool.EarlyEnd
 	}
 	op := a.Record.Invoke(history.Event{Op: OpJoin, Key: PoolName, Holder: m.id})
@@ -201,6 +219,7 @@ func (m *membership) join(ctx context.Context, grace time.Duration) bool {
 		_ = listener.Close()
 		return false
 	}
+	close(m.joined)
 	m.keys = keysOf(a.Pool.Count(), m.worker.Partition)
 	m.serve(listener)
 	if a.Pool.BalanceLoad {
@@ -222,12 +241,11 @@ func keysOf(partitions int, place func(string) int) []string {
 	return keys
 }
 
-// work writes to the partitions that the worker owns, one after the other, for a while. Every
+// workFor writes to the partitions that the worker owns, one after the other, for a while. Every
 // other turn is for one that is new: in a large pool it may have moved on before its own.
-func (m *membership) work(ctx context.Context) {
-	longer := time.Duration(max(1, m.actor.Pool.Count()/movedAtOnce))
+func (m *membership) workFor(ctx context.Context, span time.Duration) {
 	inARow := max(1, m.actor.Pool.Count()/DefaultPartitions) // so that each gets its turn
-	over := time.NewTimer(m.actor.span(membershipSpan * longer))
+	over := time.NewTimer(span)
 	defer over.Stop()
 	// On a slow machine a membership ends after a few writes. If each began at the first partition,
 	// the last ones would get none, and would be reported as orphans.
@@ -408,6 +426,9 @@ func (m *membership) writeLate(partition int, held *ownership) {
 	select {
 	case <-timer.C:
 		_, _ = m.write(partition, held, fmt.Sprintf("%s/late/%d/%d", m.id, partition, held.token)) // the store writes down what it did
+		if m.actor.Pool.BadWorkers && rand.N(m.actor.Pool.Count()) < DefaultPartitions {
+			m.syncLate(partition, held.token)
+		}
 	case <-m.ctx.Done():
 	}
 }

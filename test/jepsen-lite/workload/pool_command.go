@@ -31,6 +31,7 @@ type commandMessage struct {
 	Partition int     `json:"partition"`
 	Token     int64   `json:"token,omitempty,string"`
 	Load      float64 `json:"load,omitempty"`
+	Read      int     `json:"read,omitempty"`
 }
 
 // poolCommand is a worker that has no clock and no session. It is sure of a partition from
@@ -42,13 +43,15 @@ type poolCommand struct {
 }
 
 // ServePoolCommand is a command worker. It writes to its partitions until its input ends, ignores
-// SIGTERM, and writes its history to events.
+// SIGTERM, and writes its history to events. After SIGUSR1 it miscounts its messages.
 func ServePoolCommand(argument string, input io.Reader, output, events io.Writer) error {
 	var order commandOrder
 	if err := json.Unmarshal([]byte(argument), &order); err != nil {
 		return fmt.Errorf("the order of a command worker cannot be read: %w", err)
 	}
 	signal.Ignore(syscall.SIGTERM)
+	miscount := make(chan os.Signal, 1)
+	signal.Notify(miscount, syscall.SIGUSR1)
 	if err := json.NewEncoder(events).Encode(commandStart{os.Getpid(), os.Getppid()}); err != nil {
 		return err
 	}
@@ -66,11 +69,12 @@ func ServePoolCommand(argument string, input io.Reader, output, events io.Writer
 	messages := make(chan commandMessage)
 	go func() {
 		defer close(messages)
-		for lines := json.NewDecoder(input); ; {
+		for lines, read := json.NewDecoder(input), 1; ; read++ {
 			var message commandMessage
 			if lines.Decode(&message) != nil {
 				return
 			}
+			message.Read = read - len(miscount)
 			messages <- message
 		}
 	}()
@@ -104,6 +108,8 @@ func (c poolCommand) run(messages <-chan commandMessage) error {
 func (c poolCommand) handle(m commandMessage) (replies []commandMessage) {
 	key := PoolKey(m.Partition)
 	switch m.Type {
+	case "ping":
+		replies = append(replies, commandMessage{Type: "pong", Read: m.Read})
 	case "prepare":
 		c.preparing[m.Partition] = time.Now().Add(preparationTime())
 	case "discard":

@@ -31,6 +31,7 @@ func IsCommandWorker(id string) bool { return strings.HasPrefix(id, commandWorke
 // cmd/coordd/internal/underlock describes.
 var commandFaults = []string{
 	"leave", "leave", "kill-front", "kill-keeper", "kill-command", "pause-keeper", "pause-command",
+	"miscount-command",
 }
 
 // runCommands runs one command worker after the other under an ID.
@@ -135,6 +136,13 @@ func (a *Actor) harm(
 	case "kill":
 		signal(pid, syscall.SIGKILL)
 		return
+	case "miscount":
+		signal(pid, syscall.SIGUSR1)
+		select {
+		case <-time.After(a.timeout()):
+		case <-ctx.Done():
+		case <-gone:
+		}
 	case "pause":
 		signal(pid, syscall.SIGSTOP)
 		select {

@@ -22,6 +22,9 @@ func (p PoolPlan) settings() client.PoolSettings {
 	if p.Warmup {
 		settings.Warmup = poolWarmup
 	}
+	if p.BadWorkers {
+		settings.Drain = badDrain
+	}
 	if p.BalanceLoad {
 		settings.Balance, settings.Report = client.BalanceLoad, poolReport
 	}
