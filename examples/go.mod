@@ -4,6 +4,7 @@ go 1.27.0
 
 // Users copy these files into modules of their own, and so do the tests.
 ignore (
+	./services
 	./setups
 	./withdraw
 )

@@ -17,7 +17,7 @@ CREATE TABLE IF NOT EXISTS published (
 
 CREATE TABLE IF NOT EXISTS counters (key text PRIMARY KEY, value bigint NOT NULL);
 
--- The scheduled jobs in Python write here.
+-- The scheduled jobs in Python and Node.js write here.
 CREATE TABLE IF NOT EXISTS runs (
   job text NOT NULL, token bigint NOT NULL, at timestamptz NOT NULL DEFAULT now()
 );

@@ -33,11 +33,15 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("apscheduler", script("job_apscheduler.py").testAPScheduler)
 		t.Run("celery-beat", interpreter.testCeleryBeat)
 		t.Run("django-job", interpreter.testDjangoJob)
+		t.Run("relay", script("relay.py").testRelay)
+		t.Run("gateway", script("counter.py").testGateway)
 	})
 	t.Run("node", func(t *testing.T) {
 		dir := installNodeSamples(t, d.dist)
 		t.Run("knex", sample{d, dir, []string{"node", "transfer.js"}}.testTransfer)
 		t.Run("leader", sample{d, dir, []string{"node", "leader.js"}}.testLeader)
+		t.Run("node-cron", sample{d, dir, []string{"node", "job.js"}}.testNodeCron)
+		t.Run("relay", sample{d, dir, []string{"node", "relay.js"}}.testRelay)
 	})
 	t.Run("java", func(t *testing.T) {
 		dir := installJavaSamples(t, d.dist)
@@ -49,6 +53,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)
+		t.Run("relay", sample{d, dir, java("Relay")}.testRelay)
 	})
 }
 
