@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/internal/testkit/releases"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -26,6 +27,13 @@ const (
 	// fullUser may also lock several names, and call holder.
 	fullUser     = "full"
 	fullCommands = leastCommands + " lock.macquire lock.info"
+	// workerUser may only be a worker of a pool, routerUser only a router, and poolUser may do both.
+	workerUser     = "worker"
+	workerCommands = "session.open session.renew session.close info pool.create pool.join pool.sync"
+	routerUser     = "router"
+	routerCommands = "info pool.watch pool.table"
+	poolUser       = "pools"
+	poolCommands   = leastCommands + " pool.create pool.join pool.sync pool.watch pool.table"
 	// password is that of every user of the suite. A URL must encode it.
 	password = "s3cr3t/p@ss,%+word"
 )
@@ -54,17 +62,19 @@ func prepareCluster(
 	if err != nil {
 		return nil, err
 	}
-	for _, line := range []string{
-		user, fullUser, "no-open", "no-renew", "no-acquire", "no-await", "no-info",
-	} {
-		commands := leastCommands
-		if missing, ok := strings.CutPrefix(line, "no-"); ok {
-			commands = withoutCommand(missing)
-		} else if line == fullUser {
-			commands = fullCommands
-		}
+	permissions := map[string]string{
+		user: leastCommands, fullUser: fullCommands, routerUser: routerCommands,
+	}
+	// The nodes of 0.14 refuse a file that names pool.sync.
+	if *releaseFlag != "0.14" && (*releaseFlag != "last" || releases.Last().Name != "0.14") {
+		permissions[workerUser], permissions[poolUser] = workerCommands, poolCommands
+	}
+	for _, missing := range []string{"open", "renew", "acquire", "await", "info"} {
+		permissions["no-"+missing] = withoutCommand(missing)
+	}
+	for name, commands := range permissions {
 		users = fmt.Appendf(users, "user %[1]s:%[2]s\nlimit %[1]s names %[3]s\n"+
-			"limit %[1]s commands %[4]s\n", line, password, prefix, commands)
+			"limit %[1]s commands %[4]s\n", name, password, prefix, commands)
 	}
 	if err := os.WriteFile(path, users, 0o600); err != nil {
 		return nil, err

@@ -41,4 +41,28 @@
 //     hold and the outcome of a lock on "name". It exits after stay_ms.
 //   - exit ends the process, without ending any block. At the end of its input, a worker only stops
 //     reading, so that it exits unless the package prevents that.
+//
+// # Pools
+//
+// TestPoolBehaviour is the table of cases for the pools of real Lockers and of fakes. These
+// commands have "locker", "pool" and "partitions". Their further outcomes are not_owner and parked.
+//
+//   - pool_run calls run with worker, address and ttl_ms, and reports "left" when that returns.
+//     With no_work, it passes no function. Each call of the function reports "started" with
+//     partition, token and name. The first fail_times calls for a partition then fail, and with
+//     "returns" the call returns. Otherwise it waits until it must move, reports "moving" with 0 or
+//     1 in "lost", sleeps for stop_ms, and reports "stopped". Both have partition and token.
+//   - With "watch", the function instead calls check every millisecond until that fails. Its
+//     "stopped" has checked_us, the start of the last successful check.
+//   - With "health", run has a health check, whose first state is that value: ok, fail or hang.
+//     pool_health sets the state "is" for the pool_run whose id is "run", and answers "health_set".
+//     A check that hangs does so until the state changes.
+//   - pool_serve calls serve for "key", and is like hold. "entered" has partition and token. A
+//     "left" with not_owner has worker and address.
+//   - pool_owner calls owner for "key", with wait_ms. With "newer", it asks for a route that is
+//     newer than the Locker's last one for the key. It answers "route", with kind, partition,
+//     worker, address and token.
+//   - pool_partition answers "partition", with kind and partition, for the text "key" or the bytes
+//     "hex". Either may be empty.
+//   - fake also has the controls assign, revoke and lose_partition, with pool and partition.
 package conformance

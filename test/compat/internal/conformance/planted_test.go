@@ -123,6 +123,22 @@ var mistakes = []mistake{
 		"!run || !hasSucceeded", "!run",
 		"node", "TestBehaviour/once", `once gave "already-done", and did not run its work`,
 	},
+	{
+		"node lets a worker outlast its deadline", "node/src/membership.ts",
+		"session.beginWork();", "session.beginWork(); session.deadline += 5000;",
+		"node", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", "after the deadline",
+	},
+	{
+		"node releases a partition before its work has stopped", "node/src/membership.ts",
+		"this.partitions.get(number)!.stop();",
+		"{ const p = this.partitions.get(number)!; p.stop(); p.hasStopped = true; this.report(); }",
+		"node", "TestPartitionIsReleasedAfterItsFunction", "the function was told to stop with lost=1",
+	},
+	{
+		"node applies changes across a gap", "node/src/table.ts",
+		"if (from > this.version) return false;", "",
+		"node", "TestTableWithAGapIsNotApplied", "the table has missed a change",
+	},
 }
 
 // apply returns the changed file.
