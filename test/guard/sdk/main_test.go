@@ -43,6 +43,7 @@ func TestInstalledPackages(t *testing.T) {
 		}
 		t.Run("gunicorn", func(t *testing.T) { d.testGunicorn(t, dir) })
 		t.Run("celery", func(t *testing.T) { d.testCelery(t, dir) })
+		t.Run("jobs-and-pool", d.pythonSharer(t, dir).testJobsAndPool)
 	})
 	t.Run("git", func(t *testing.T) {
 		dir := installPython(t, "git+file://"+clone(t)+"#subdirectory=sdk/python")
@@ -52,32 +53,19 @@ func TestInstalledPackages(t *testing.T) {
 		dir := installNode(t, d.dist)
 		t.Run("import", func(t *testing.T) { d.pauseHolder(t, dir, "node", "write.mjs") })
 		t.Run("require", func(t *testing.T) { d.pauseHolder(t, dir, "node", "write.cjs") })
+		t.Run("jobs-and-pool", d.nodeSharer(t, dir).testJobsAndPool)
 	})
 	t.Run("java", func(t *testing.T) {
-		d.pauseHolder(t, installJava(t, d.dist), "java", "-cp", ".:lib/*", "Write")
+		dir := installJava(t, d.dist)
+		d.pauseHolder(t, dir, "java", "-cp", ".:lib/*", "Write")
+		t.Run("jobs-and-pool", d.javaSharer(t, dir).testJobsAndPool)
 	})
 	t.Run("samples", d.testSamples) // last, because the tests above count the cluster's sessions
 }
 
 func deploy(t *testing.T) *deployment {
 	ctx := context.WithoutCancel(t.Context())
-	d := &deployment{dist: *distFlag}
-	// The database runs as another user, who cannot enter a directory of t.TempDir.
-	dir, err := os.MkdirTemp("", "coordd-sdk-")
-	check(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	var binary string
-	if d.dist == "" {
-		d.dist = buildPackages(t)
-		binary, err = localcluster.Build(ctx, dir)
-		check(t, err)
-	} else {
-		run(t, dir, "tar", "-xzf", globOne(t, d.dist, "*-"+runtime.GOOS+"-"+runtime.GOARCH+".tar.gz"))
-		binary = globOne(t, dir, "coordd-*/coordd")
-	}
-
-	group := process.NewGroup(dir)
-	t.Cleanup(func() { group.Close(5 * time.Second) })
+	d, binary, group, dir := prepare(t)
 	plan := localcluster.Plan{Binary: binary, Folder: dir, Nodes: 3, Secure: true}
 	cluster, err := localcluster.Found(ctx, group, plan)
 	check(t, err)
@@ -87,7 +75,29 @@ func deploy(t *testing.T) *deployment {
 	})
 	check(t, err)
 	t.Cleanup(func() { _ = d.operator.Close() })
+	d.env = append(cluster.Env(cluster.App), d.env...)
+	return d
+}
 
+// prepare returns a deployment without a cluster, and what is needed to start one.
+func prepare(t *testing.T) (d *deployment, binary string, group *process.Group, dir string) {
+	ctx := context.WithoutCancel(t.Context())
+	d = &deployment{dist: *distFlag}
+	// The database runs as another user, who cannot enter a directory of t.TempDir.
+	dir, err := os.MkdirTemp("", "coordd-sdk-")
+	check(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	if d.dist == "" {
+		d.dist = buildPackages(t)
+		binary, err = localcluster.Build(ctx, dir)
+		check(t, err)
+	} else {
+		run(t, dir, "tar", "-xzf", globOne(t, d.dist, "*-"+runtime.GOOS+"-"+runtime.GOARCH+".tar.gz"))
+		binary = globOne(t, dir, "coordd-*/coordd")
+	}
+
+	group = process.NewGroup(dir)
+	t.Cleanup(func() { group.Close(5 * time.Second) })
 	postgres, err := servers.StartPostgreSQL(ctx, group, dir)
 	check(t, err)
 	d.databaseAddress = postgres.Address
@@ -97,8 +107,12 @@ func deploy(t *testing.T) *deployment {
 	migration := run(t, dir, binary, "guard-sql", "postgresql")
 	_, err = d.database.Exec(migration + "; CREATE TABLE writes (name text, token bigint)")
 	check(t, err)
-	d.env = append(cluster.Env(cluster.App), databaseEnv(postgres.Address)...)
-	return d
+	steps, err := os.ReadFile("testdata/share/schema.sql")
+	check(t, err)
+	_, err = d.database.Exec(string(steps))
+	check(t, err)
+	d.env = databaseEnv(postgres.Address)
+	return d, binary, group, dir
 }
 
 func databaseEnv(address string) []string {
