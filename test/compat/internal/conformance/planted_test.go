@@ -104,9 +104,9 @@ var mistakes = []mistake{
 		"java", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", "after the deadline",
 	},
 	{
-		"java releases a partition before its work has returned", javaSources + "Ownership.java",
-		"count | STOPPING) == 0;", "count | STOPPING) >= 0;",
-		"java", "TestPartitionIsReleasedAfterItsFunction/move", "before its function returned",
+		"java releases a partition before it stops its work", javaSources + "Assignment.java",
+		"one.stop();", "release(one.number, one.token);",
+		"java", "TestPartitionIsReleasedAfterItsFunction/move", "told to stop with lost=1",
 	},
 	{
 		"java applies changes of the table after a gap", javaSources + "Table.java",
