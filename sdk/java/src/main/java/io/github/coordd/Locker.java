@@ -301,6 +301,40 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   /**
+   * Calls {@link #once(String, String, Duration, LockOptions, Work)} with the default options.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, such as a date
+   * @param wait how long to wait for the job's lock
+   * @param work the job, which must commit before it returns
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome once(String name, String tick, Duration wait, Work<E> work)
+      throws E, InterruptedException {
+    return once(name, tick, wait, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Calls {@link #once(String, long, Duration, LockOptions, Work)} with the default options.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, such as the number of a period
+   * @param wait how long to wait for the job's lock
+   * @param work the job, which must commit before it returns
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome once(String name, long tick, Duration wait, Work<E> work)
+      throws E, InterruptedException {
+    return once(name, tick, wait, LockOptions.defaults(), work);
+  }
+
+  /**
    * Calls {@link #once(String, String, Duration, LockOptions, Work)} with the decimal digits of a
    * tick.
    *

@@ -66,7 +66,7 @@ class OnceTest {
     locker.release("job");
     List<Future<Outcome>> copies = new ArrayList<>();
     locker.once("job", 2, held -> copies.add(
-        FakeLockerTest.queue(locker, () -> locker.once("job", 2, MINUTE, PLAIN, NEVER))));
+        FakeLockerTest.queue(locker, () -> locker.once("job", 2, MINUTE, NEVER))));
     assertEquals(Outcome.ALREADY_DONE, copies.getFirst().get());
   }
 
@@ -85,7 +85,7 @@ class OnceTest {
       locker.setAvailable(false);
     }));
     locker.setAvailable(true);
-    assertEquals(Outcome.RAN, locker.once("job", 1, MINUTE, PLAIN, NOTHING));
+    assertEquals(Outcome.RAN, locker.once("job", "1", MINUTE, NOTHING));
   }
 
   @Test
