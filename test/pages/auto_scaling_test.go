@@ -29,7 +29,7 @@ func runUserData(t *testing.T, waits int) (calls string) {
 	if err != nil {
 		t.Skip(err)
 	}
-	page, err := os.ReadFile(root + "/docs/operations/aws-fargate.md")
+	page, err := os.ReadFile(root + "/deploy/aws/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
