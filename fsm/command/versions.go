@@ -14,7 +14,7 @@ const VersionStoredReads = versions.Continuity
 // after it.
 const VersionLateCommands = versions.LateCommands
 
-// VersionJobs is machine version 16, which has the rules that came after release 0.14.
+// VersionJobs is machine version 16, from which the cluster decides on scheduled jobs.
 const VersionJobs = versions.Jobs
 
 // introduce registers a kind that a later machine version added. Older machines would stop at an

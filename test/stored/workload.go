@@ -42,6 +42,10 @@ func (w *workload) write(prefix string) error {
 	if w.version >= 15 {
 		w.leaseWithRetryKey()
 	}
+	if w.version >= 16 {
+		w.jobs(holder)
+		w.failingPool()
+	}
 	return w.err
 }
 
@@ -143,6 +147,48 @@ func (w *workload) pool(session string) {
 	w.do("POOL.JOIN $orders w1" + session + " ADDRESS address-1 ZONE east WEIGHT 2")
 	w.do("POOL.PIN $orders 3 w1")
 	w.queries(operator, "POOL.ASSIGNMENT $orders w1"+session, "POOL.INFO $orders")
+}
+
+// jobs leaves a mark, the record of a period, a run in progress, a waiting run and a minimum time.
+func (w *workload) jobs(session string) {
+	const tick, period = " TICK 2027-01-31 KEEP 34560000000", " PERIOD 3600000"
+	grant := w.do("LOCK.ACQUIRE $invoices OWNER a" + tick + session)
+	w.do("JOB.DONE $invoices " + field(grant, "token") + tick + session + " OWNER a")
+	grant = w.do("LOCK.ACQUIRE $hourly OWNER a AGE 5" + period + session)
+	w.do("JOB.DONE $hourly " + field(grant, "token") + period + " BEGAN " +
+		field(grant, "began_ms") + session + " OWNER a")
+	w.restored(operator, "JOB.LIST MATCH $invoices", "JOB.LIST MATCH $hourly")
+
+	running := "LOCK.ACQUIRE $running OWNER a TICK 1" + session
+	w.do(running)
+	w.do("LOCK.ACQUIRE $running OWNER b TICK 2 WAIT 86400000 ASYNC" + session)
+	w.queries(operator, "LOCK.INFO $invoices#once:2027-01-31", "LOCK.INFO $running", running)
+
+	// The time for which an archive is stored ends this reservation, so only its history is read.
+	grant = w.do("LOCK.ACQUIRE $minimum ATLEAST 86400000" + day)
+	w.do("LOCK.RELEASE $minimum " + field(grant, "token"))
+	w.queries(operator, "LOCK.HISTORY $minimum")
+}
+
+// failingPool leaves a lost, an unhealthy and a waiting worker, and a parked partition.
+func (w *workload) failingPool() {
+	w.do("POOL.CREATE $outbox PARTITIONS 8 DEBOUNCE 0")
+	join := func(worker string) (member, session string) {
+		reply := w.do("SESSION.OPEN" + day)
+		session = field(reply, "session") + " " + field(reply, "secret")
+		member = "$outbox " + worker + " SESSION " + session
+		w.do("POOL.JOIN " + member + " STARTING")
+		w.do("POOL.SYNC " + member + " BASIC REPORT 1 STARTED")
+		return member, session
+	}
+	first, _ := join("first")
+	crashed, session := join("crashed")
+	w.do("POOL.SYNC " + crashed + " BASIC REPORT 2 STARTED CRASHED")
+	w.do("SESSION.CLOSE " + session)
+	waiting, _ := join("waiting")
+	w.do("POOL.SYNC " + first + " BASIC REPORT 2 STARTED UNHEALTHY no-database FAILING 3")
+	w.do("POOL.PARK $outbox 5 REASON bad-record")
+	w.queries(operator, "POOL.SYNC "+first, "POOL.SYNC "+waiting, "POOL.INFO $outbox")
 }
 
 func (w *workload) expand(line string) string { return strings.ReplaceAll(line, "$", w.prefix) }
