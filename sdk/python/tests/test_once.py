@@ -129,6 +129,24 @@ def test_task_that_a_coroutine_returns_is_awaited() -> None:
     assert list(call_once("asyncio", start, id)) == [KeyError, Outcome.RAN]
 
 
+def test_result_that_awaits_to_itself_is_a_success() -> None:
+    class Row:
+        """Is like a model of Tortoise ORM, or a client of redis.asyncio."""
+
+        awaits = 0
+
+        def __await__(self) -> Iterator[None]:
+            self.awaits += 1
+            assert self.awaits < 100, "it is awaited without end"
+            yield from ()
+            return self
+
+    async def create(_: Held) -> Row:
+        return Row()
+
+    assert list(call_once("asyncio", create, pytest.fail)) == [Outcome.RAN, Outcome.ALREADY_DONE]
+
+
 @pytest.mark.parametrize(
     "arguments",
     [

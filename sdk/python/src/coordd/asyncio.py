@@ -150,7 +150,9 @@ class Locker(BaseLocker):
     async def _call(self, function: Callable[..., object], *arguments: object) -> object:
         result = function(*arguments)
         while isinstance(result, Future) or inspect.isawaitable(result):
-            result = await (asyncio.wrap_future(result) if isinstance(result, Future) else result)
+            awaited = asyncio.wrap_future(result) if isinstance(result, Future) else result
+            if (result := await awaited) is awaited:  # as the rows of some ORMs are
+                break
         return check_started(result)
 
     async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
