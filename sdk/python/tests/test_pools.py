@@ -231,6 +231,27 @@ def test_later_refusal_ends_no_work(node: FakeNode) -> None:
     assert not node.sessions
 
 
+def test_pool_may_be_deleted_after_a_leave_whose_reply_is_lost(node: FakeNode) -> None:
+    node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment(0, 7)]}
+    locker = Locker(node.address)
+    with running(locker) as (pool, call):
+        eventually(lambda: serves(pool))
+        with stalled(locker):
+            node.script["POOL.SYNC"] = [b"-NOPOOL none\r\n"]
+            locker._begin_close()
+    assert call.result() is None
+
+
+def test_refusal_in_an_outage_waits_for_no_table(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("coordd._pool.ANSWER_SECONDS", 3600)
+    node.script = {key: [b"-LOADING no leader\r\n"] for key in ["SESSION.OPEN", "POOL.WATCH"]}
+    with ThreadPoolExecutor() as threads, running(Locker(node.address)) as (pool, _):
+        eventually(lambda: len(node.received("SESSION.OPEN")) > 1)
+        assert not threads.submit(serves, pool).result(20)
+
+
 def test_missing_pool_is_unavailable_for_a_router(node: FakeNode) -> None:
     node.script["POOL.WATCH"] = [b"-NOPOOL none\r\n"]
     with pytest.raises(Unavailable, match="NOPOOL"):

@@ -192,6 +192,8 @@ class Membership(Owner):
         elif error.code == "NOWORKER":
             self._is_evicted |= not member.is_leaving
             self.end("the worker is no member any more", self._eviction())
+        elif error.code == "NOPOOL" and member.is_leaving:  # deleted after its last worker left
+            self.end("the worker is no member any more", self._eviction())
         elif error.code == "NOPOOL" and member.incarnation:
             self._on_deleted()
         elif error.code in ("NOPOOL", "POOLEXISTS"):  # the join then compares the partitions

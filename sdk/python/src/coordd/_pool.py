@@ -67,8 +67,11 @@ class BasePool:
         return membership.grants.get(number) if membership else None
 
     async def _refuse(self, number: int) -> NoReturn:
+        # A worker that is cut off refuses all keys, and must not delay the retries of its callers.
+        runtime = self._locker._started_runtime()
+        is_cut_off = bool(runtime and runtime.engine.acquires[0].problem)
         try:
-            route = await self._owner(number, None, 0)
+            route = await self._owner(number, None, 0, 0 if is_cut_off else ANSWER_SECONDS)
         except Parked:
             raise
         except CoorddError:
@@ -88,7 +91,9 @@ class BasePool:
             return self._route(table, number)
         return None
 
-    async def _owner(self, number: int, newer_than: Route | None, wait: float) -> Route:
+    async def _owner(
+        self, number: int, newer_than: Route | None, wait: float, table_wait: float = ANSWER_SECONDS
+    ) -> Route:
         if route := self._known_route(number, newer_than, wait):
             return route
         runtime, sleeper = self._locker._runtime(), self._locker._sleeper()
@@ -106,7 +111,7 @@ class BasePool:
         try:
             router.watchers.add(sleeper.wake)
             router.refresh()
-            if await sleeper.sleep(has_answer(None), ANSWER_SECONDS):
+            if await sleeper.sleep(has_answer(None), table_wait):
                 await sleeper.sleep(has_answer(newer_than), until - _time.now())
         finally:
             router.watchers.discard(sleeper.wake)
