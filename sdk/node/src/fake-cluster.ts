@@ -1,6 +1,6 @@
 import { Engine } from "./engine.js";
 import type { Events } from "./events.js";
-import { FakeJobs, type Options } from "./fake-jobs.js";
+import { FakeJobs, markOf, type Options } from "./fake-jobs.js";
 import { FakePool } from "./fake-pools.js";
 import type { LinkUser } from "./link.js";
 import type { Timer } from "./loop.js";
@@ -194,7 +194,9 @@ export class FakeCluster {
   /** Ends the acquire of a job if its run is done, and reports that. */
   #endIfDone(entry: Entry): boolean {
     const [name = ""] = entry.names;
-    if (!this.#jobs.isDone(name, entry.options, entry.began)) return false;
+    const { options, began } = entry;
+    const hasLockAsMark = options.has("TICK") && this.#locks.has(markOf(name, options));
+    if (!hasLockAsMark && !this.#jobs.isDone(name, options, began)) return false;
     entry.isDone = entry.hasEnded = true;
     this.#unlink(entry);
     this.#push(new Push(["refused", name, entry.id, DONE.text]));

@@ -7,7 +7,7 @@ export type Options = Map<unknown, string | number | undefined>;
 
 const keepMs = (options: Options) => Number(options.get("KEEP") ?? DEFAULT_KEEP_MS);
 const halfPeriodMs = (options: Options) => Number(options.get("PERIOD")) / 2;
-const markOf = (name: string, options: Options) => `${name}#once:${options.get("TICK")}`;
+export const markOf = (name: string, options: Options) => `${name}#once:${options.get("TICK")}`;
 
 /** The finished runs of a FakeCluster. */
 export class FakeJobs {

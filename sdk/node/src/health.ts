@@ -28,8 +28,11 @@ export class Health {
   }
 
   async #run(): Promise<void> {
-    const timeOut = () => this.#set(`the check has given no result for ${TIMEOUT_MS} ms`);
-    const timeout = (this.#timer = this.loop.after(TIMEOUT_MS, timeOut));
+    let isLate = false;
+    const timeout = (this.#timer = this.loop.after(TIMEOUT_MS, () => {
+      isLate = true;
+      this.#set(`the check has given no result for ${TIMEOUT_MS} ms`);
+    }));
     let problem = "";
     try {
       const result = await Promise.resolve().then(() => this.check?.call(undefined));
@@ -39,7 +42,8 @@ export class Health {
     }
     timeout.stop();
     if (this.#isStopped) return;
-    this.loop.run(() => this.#set(problem));
+    // Otherwise a check that is always slow would make the worker healthy and unhealthy in turn.
+    if (!isLate) this.loop.run(() => this.#set(problem));
     this.#timer = this.loop.after(INTERVAL_MS, () => void this.#run());
   }
 

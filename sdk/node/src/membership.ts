@@ -22,6 +22,8 @@ export interface MembershipHost {
   readonly subject: string;
   readonly work: PartitionWork | undefined;
   readonly isLeaving: boolean;
+  /** It has had an assignment, so its settings were right, and a refusal may be temporary. */
+  hasSynced: boolean;
   /** Why the worker is unhealthy, "" if it is healthy, and undefined if that is not known. */
   readonly problem: string | undefined;
   /** Its partitions were told to stop. An error means that the worker must not join again. */
@@ -38,7 +40,6 @@ export class Membership implements Owner, Subscriber, PartitionHost {
   readonly partitions = new Map<number, OwnedPartition>();
   #hasEnded = false;
   #isWaitingForWork = false;
-  #hasAssignment = false;
   /** The error with which the worker fails when this membership ends. */
   #eviction: CoorddError | undefined;
   #refusedRenewal: CoorddError | undefined;
@@ -172,7 +173,7 @@ export class Membership implements Owner, Subscriber, PartitionHost {
   }
 
   #onAssignment(reply: Reply): void {
-    [this.#hasAssignment, this.#refusals] = [true, 0];
+    [this.host.hasSynced, this.#refusals] = [true, 0];
     this.#stored = Number(integer(reply, "report") ?? 0);
     this.#timer.set(now() + SILENCE_MS);
     const state = text(reply, "state");
@@ -211,7 +212,7 @@ export class Membership implements Owner, Subscriber, PartitionHost {
       return this.#end("its pool was deleted", this.#eviction ?? failure);
     }
     const failure = refusal(`run ${this.host.subject}`, command[0], error);
-    if (!this.#hasAssignment && !LIMIT_CODES.includes(code)) return this.#end(text, failure);
+    if (!this.host.hasSynced && !LIMIT_CODES.includes(code)) return this.#end(text, failure);
     if (this.#refusals === 0) warn(`${failure.message}; retrying`);
     this.#hasNews ||= isReport(command);
     this.#timer.set(now() + pauseAfter(++this.#refusals));

@@ -70,8 +70,8 @@ export interface Pool {
    * `Locker.close`, it hands all partitions over, and resolves. A pool has one `run` at a time.
    *
    * @throws `LockLostError` after an eviction, or if work still runs 30 s after a loss.
-   * @throws `MisconfiguredError` if the nodes refuse the login or a request, or if the pool was
-   * deleted or has another number of partitions.
+   * @throws `MisconfiguredError` if the nodes refuse the first join or the renewals, or if the pool
+   * was deleted or has another number of partitions.
    * @throws `LockerClosedError` if `Locker.close` was called before.
    */
   run(options: WorkerOptions, work?: PartitionWork): Promise<void>;

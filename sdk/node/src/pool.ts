@@ -76,7 +76,9 @@ export class LockerPool implements Pool {
     checkWork(work);
     let owned = this.#serving(number);
     if (owned) return owned.serve(work);
-    const route = await this.#route(number, {}).catch((error: unknown) => {
+    // A worker that is cut off refuses all keys, and must not delay the retries of its callers.
+    const waitMs = this.#engine.opens.problem ? 0 : ANSWER_MS;
+    const route = await this.#route(number, { waitMs }).catch((error: unknown) => {
       if (error instanceof ParkedError) throw error;
       return undefined;
     });

@@ -59,7 +59,8 @@ export class Router implements Call, Subscriber {
       const timer = engine.loop.after(waitMs, () => engine.loop.afterReads(end));
       this.#waiters.add(waiter);
       engine.add(waiter);
-      if (this.table && this.#refusals === 0) this.repeat();
+      // Without a table or a refusal, the first request is still on its way.
+      if (this.table ? this.#refusals === 0 : this.#refusals > 0) this.repeat();
     });
   }
 
@@ -134,6 +135,7 @@ export class Router implements Call, Subscriber {
       if (this.#problem !== error.text) warn(`${failure.message}; its routes may be old`);
     }
     this.#problem = error.text;
+    if (!this.table && error.code !== "NOPOOL") for (const waiter of this.#waiters) waiter.end();
     this.#timer.set(now() + pauseAfter(++this.#refusals));
   }
 

@@ -48,6 +48,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
   readonly subject: string;
   readonly work: PartitionWork | undefined;
   isLeaving = false;
+  hasSynced = false;
   /** It stays until all its work has returned. */
   membership: Membership | undefined;
   #session: Session | undefined;
@@ -99,11 +100,9 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     this.leave();
   }
 
-  /** A member keeps its partitions until its deadline. */
+  /** A worker that has served waits for a repair instead, as it does in an outage. */
   fail(error: CoorddError): void {
-    if (this.membership || this.isLeaving) return;
-    this.#error = error;
-    this.leave();
+    if (!this.hasSynced) this.#giveUp(error);
   }
 
   onOpened(): void {
@@ -112,7 +111,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
 
   onOpenRefused(error?: ReplyError): void {
     this.#session = undefined;
-    if (error && !LIMIT_CODES.includes(error.code)) return this.#refuse("SESSION.OPEN", error);
+    if (error && this.#isFinal(error)) return this.#refuse("SESSION.OPEN", error);
     this.#retry(error?.text, () => this.#open());
   }
 
@@ -191,7 +190,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
   #onJoined(incarnation: string, reply: Reply): void {
     const isOther = (this.#incarnation ||= incarnation) !== incarnation;
     const mismatch = otherCount(this.pool, this.settings.partitions, reply);
-    if (isOther || mismatch) return this.fail(mismatch ?? deletedError(this.pool));
+    if (isOther || mismatch) return this.#giveUp(mismatch ?? deletedError(this.pool));
     this.#slowJoin?.stop();
     [this.#failures, this.#lastRefusal, this.#slowJoin] = [0, "", undefined];
     const startMs = Number(integer(reply, "start_ms") ?? 0);
@@ -201,15 +200,25 @@ export class Worker implements Call, Owner, Request, MembershipHost {
   #onRefused(command: string, error: ReplyError): void {
     const { code, text } = error;
     const deletions = code === "CONFLICT" ? /"current":"(\d+)"/.exec(text)?.[1] : undefined;
-    if (code === "NOPOOL" && this.#incarnation) this.fail(deletedError(this.pool));
+    if (code === "NOPOOL" && this.#incarnation) this.#giveUp(deletedError(this.pool));
     else if (code === "NOPOOL") this.#create("0");
     else if (deletions) this.#create(deletions);
     else if (code === "POOLEXISTS") this.#join();
     else if (code === "NOSESSION") this.#session?.lose(text);
     else if (code === "CANCELLED") this.#retry(undefined, () => this.#join());
-    else if (code === "WORKERBUSY" || LIMIT_CODES.includes(code))
-      this.#retry(text, () => this.#join());
-    else this.#refuse(command, error);
+    else if (this.#isFinal(error)) this.#refuse(command, error);
+    else this.#retry(text, () => this.#join());
+  }
+
+  #isFinal({ code }: ReplyError): boolean {
+    return !this.hasSynced && code !== "WORKERBUSY" && !LIMIT_CODES.includes(code);
+  }
+
+  /** A member keeps its partitions until its deadline. */
+  #giveUp(error: CoorddError): void {
+    if (this.membership || this.isLeaving) return;
+    this.#error = error;
+    this.leave();
   }
 
   #refuse(command: string, error: ReplyError): void {

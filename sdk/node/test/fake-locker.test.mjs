@@ -214,6 +214,13 @@ test("only work that succeeds marks its tick", async (t) => {
   for (const tick of ["7", 8n]) assert.equal(await once(assert.fail, tick), "already-done");
 });
 
+test("a lock with the name of a mark is a mark, as on a node", async (t) => {
+  const { locker } = start(t);
+  locker.take("job#once:1");
+  assert.equal(await locker.once("job", 1, {}, assert.fail), "already-done");
+  assert.equal(await locker.once("job", 2, {}, nothing), "ran");
+});
+
 test("work that has not run is not marked", async (t) => {
   const { locker } = start(t);
   const once = (work) => locker.once("job", 1, {}, work);

@@ -134,6 +134,21 @@ test("work that outlasts its loss by 30 s fails the worker", onLinux, async (t) 
   stuck.resolve();
 });
 
+test("a health check that is always late never makes its worker healthy", onLinux, async (t) => {
+  const { pool, warnings } = start(t);
+  const checks = [];
+  void pool.run({ ...ID, ttlMs: 600_000, healthy: () => new Promise((end) => checks.push(end)) });
+  for (let count = 1; count <= 2; count++) {
+    await until(() => checks.length === count);
+    suspend(5000);
+    await sleep(600);
+    await until(() => warnings().length > 0);
+    checks.at(-1)(true);
+  }
+  await until(() => checks.length === 3);
+  assert.equal(warnings().length, 1);
+});
+
 /** Returns a pool on a node that accepts its worker, and gives it no partition. */
 async function startOnNode(t, answers) {
   t.mock.method(process, "emitWarning", nothing);
@@ -157,6 +172,29 @@ test("a worker that may not renew does not keep joining", async (t) => {
   await assert.rejects(pool.run({ ...ID, ttlMs: 2000 }), /permission session\.renew/);
 });
 
+for (const command of ["HELLO", "SESSION.OPEN", "POOL.JOIN", "POOL.SYNC"]) {
+  test(`a worker that has served waits out a refusal of ${command}`, async (t) => {
+    const [node, pool] = await startOnNode(t, {});
+    let error;
+    pool.run({ ...ID, ttlMs: 3000 }).catch((given) => (error = given));
+    await until(() => node.received("POOL.SYNC").length > 1);
+    const usual = { ...node.answers };
+    const refusal = new Error(command === "HELLO" ? "WRONGPASS no" : "NOPERM no");
+    const [ended, count] = [new Error("NOSESSION no"), node.received(command).length];
+    const sync = inTurn(ended);
+    node.answers = { ...usual, [command]: () => refusal };
+    node.answers["POOL.SYNC"] = (args) =>
+      sync() ?? (command === "POOL.SYNC" ? refusal : usual["POOL.SYNC"](args));
+    node.disconnect();
+    await until(() => error || node.received(command).length > count + 3);
+    if (command === "HELLO") await sleep(5000);
+    node.answers = usual;
+    const syncs = node.received("POOL.SYNC").length;
+    await until(() => error || node.received("POOL.SYNC").length > syncs);
+    assert.equal(error, undefined);
+  });
+}
+
 test("a refused report is repeated, and so is health that was not stored", async (t) => {
   const refusals = inTurn(undefined, new Error("LOADING no"), new Error("QUOTA no"));
   const sync = (args) =>
@@ -169,6 +207,17 @@ test("a refused report is repeated, and so is health that was not stored", async
   const states = new Set(reports().map((args) => args.slice(6).join(" ")));
   assert.deepEqual([...states], [`REPORT 1 UNHEALTHY ${"é".repeat(128)}`]);
 });
+
+for (const code of ["LOADING", "LIMIT"]) {
+  test(`a refusal in an outage with ${code} waits for no table`, async (t) => {
+    const refuse = () => new Error(`${code} no`);
+    const [node, pool] = await startOnNode(t, { "SESSION.OPEN": refuse, "POOL.WATCH": refuse });
+    void pool.run(ID);
+    await until(() => node.received("SESSION.OPEN").length > 1);
+    // Waits would add up to more than the test's timeout.
+    for (let i = 0; i < 50; i++) await assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+  });
+}
 
 test("a router waits for its pool, and keeps its table after a refusal", async (t) => {
   const table = { incarnation: "1-0", partitions: 1n, from: 0n, version: 2n };
