@@ -150,7 +150,7 @@ final class FakeCluster implements Connector {
     now = engine.clock.now();
     entries.values().stream().filter(one -> one.freeAt() <= now).toList().forEach(this::remove);
     for (Entry entry : List.copyOf(entries.values())) {
-      if (entry.token == 0 && entry.run != null && jobs.isDone(entry.run, now)) {
+      if (entry.token == 0 && entry.run != null && isDone(entry.run)) {
         remove(entry);
         entry.subscriber.push(List.of("refused", entry.names.getFirst(), entry.id, DONE));
       }
@@ -264,7 +264,7 @@ final class FakeCluster implements Connector {
         return new ReplyError("CONFLICT '" + name + "' is in use with another mode or limit");
       }
     }
-    if (entry.run != null && jobs.isDone(entry.run, now)) {
+    if (entry.run != null && isDone(entry.run)) {
       return new ReplyError(DONE);
     } else if (entry.run != null && entry.run.isTooOld(now)) {
       return new ReplyError("ERR the call is older than keep plus half its period");
@@ -319,6 +319,11 @@ final class FakeCluster implements Connector {
 
   private Collection<Entry> queue(String name) {
     return queues.getOrDefault(name, Set.of());
+  }
+
+  /** A lock with the name of a mark is a mark too. */
+  private boolean isDone(FakeJobs.Run run) {
+    return jobs.isDone(run, now) || run.periodMs() == 0 && !queue(run.name()).isEmpty();
   }
 
   private List<Entry> holders(String name) {

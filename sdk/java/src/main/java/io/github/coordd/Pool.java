@@ -93,7 +93,8 @@ public final class Pool {
     }
     Route route;
     try {
-      route = router.route(number, null, 0);
+      // A worker that is cut off refuses all keys, and must not delay the retries of its callers.
+      route = router.route(number, null, 0, engine.opens.problem.isEmpty() ? Waits.ANSWER_MS : 0);
     } catch (UnavailableException | MisconfiguredException | LockerClosedException _) {
       route = null;
     }
@@ -124,7 +125,7 @@ public final class Pool {
    * @throws InterruptedException if the thread is interrupted while it waits for the first table
    */
   public Route owner(byte[] key) throws InterruptedException {
-    return router.route(partition(key), null, 0);
+    return router.route(partition(key), null, 0, Waits.ANSWER_MS);
   }
 
   /**
@@ -152,7 +153,7 @@ public final class Pool {
    */
   public Route owner(byte[] key, Route newerThan, Duration wait) throws InterruptedException {
     Objects.requireNonNull(newerThan, "newerThan");
-    return router.route(partition(key), newerThan, Clock.toMillis("wait", wait));
+    return router.route(partition(key), newerThan, Clock.toMillis("wait", wait), Waits.ANSWER_MS);
   }
 
   /**

@@ -52,8 +52,12 @@ final class Router implements Call, Pipeline.Subscriber {
     this.partitions = partitions;
   }
 
-  /** Waits up to {@code waitMs} for a table, and for a route other than {@code former}, if any. */
-  Route route(int partition, Route former, long waitMs) throws InterruptedException {
+  /**
+   * Waits up to {@code waitMs} for a route other than {@code former}, if any. It waits for a first
+   * table for the longer of the two times.
+   */
+  Route route(int partition, Route former, long waitMs, long tableWaitMs)
+      throws InterruptedException {
     long end = 0;
     for (boolean isFirst = true, isOver = false; ; isFirst = false) {
       News next = news; // It is read before the table, so that no change is missed.
@@ -72,7 +76,7 @@ final class Router implements Call, Pipeline.Subscriber {
         throw unavailable(cause.isEmpty() ? "no node has answered in time" : cause);
       }
       if (isFirst) {
-        end = engine.clock.now() + (current == null ? Math.max(waitMs, Waits.ANSWER_MS) : waitMs);
+        end = engine.clock.now() + (current == null ? Math.max(waitMs, tableWaitMs) : waitMs);
         engine.loop.post(this::ask);
       }
       isOver = !next.arrived.await(end - engine.clock.now(), TimeUnit.MILLISECONDS);

@@ -156,6 +156,13 @@ class OnceTest {
     }
   }
 
+  @Test
+  void lockWithTheNameOfMarkIsMarkInTheFake() throws Exception {
+    locker.take("job#once:1");
+    assertEquals(Outcome.ALREADY_DONE, locker.once("job", 1, MINUTE, PLAIN, NEVER));
+    assertEquals(Outcome.RAN, locker.once("job", 2, MINUTE, PLAIN, NOTHING));
+  }
+
   private static Locker connect(FakeNode node) {
     Locker real = Locker.builder().endpoints(node.address()).build();
     FakeNode.nodes(real.engine).replyTimeout.observe(8000); // A busy machine repeats no request.

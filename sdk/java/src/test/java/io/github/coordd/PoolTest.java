@@ -165,6 +165,20 @@ class PoolTest {
   }
 
   @Test
+  void refusalInOutageWaitsForNoTable() throws Exception {
+    try (var node = new FakeNode();
+        var real = Locker.builder().endpoints(node.address()).build()) {
+      node.replies.put("SESSION.OPEN", () -> "-LOADING no leader\r\n");
+      node.replies.put("POOL.WATCH", () -> "-LOADING no leader\r\n");
+      run(real.pool("p", 1), OPTIONS, this::stay);
+      node.await("SESSION.OPEN", 2);
+      for (int i = 0; i < 50; i++) { // Waits would add up to more than the test's timeout.
+        assertThrows(NotOwnerException.class, () -> real.pool("p", 1).serve("k"));
+      }
+    }
+  }
+
+  @Test
   void routersShareConnectionsWithinTheLimitOfTheNodes() throws Exception {
     List<Pipeline> used = new ArrayList<>();
     for (int i = 1; i <= 64; i++) {
@@ -187,6 +201,23 @@ class PoolTest {
     checks.interrupt();
     int bytes = reason.getBytes(UTF_8).length;
     assertTrue(reason.endsWith("😀") && bytes > 252 && bytes <= 256, reason);
+  }
+
+  @Test
+  void changingReasonIsReportedOnce() throws Exception {
+    try (var node = new FakeNode();
+        var real = Locker.builder().endpoints(node.address()).build()) {
+      node.replies.put("POOL.JOIN", () -> FakeNode.map("incarnation", "1-0", "partitions", 1));
+      node.replies.put("POOL.SYNC", () -> FakeNode.map("incarnation", "1-0", "report", 9));
+      var checks = new AtomicInteger();
+      run(real.pool("p", 1), OPTIONS.withHealthy(() -> {
+        throw new IllegalStateException("check " + checks.incrementAndGet());
+      }), this::stay);
+      while (checks.get() < 3 || node.requests.stream().noneMatch(r -> r.contains("UNHEALTHY"))) {
+        Thread.sleep(10);
+      }
+      assertTrue(node.requests.stream().noneMatch(request -> request.contains("check 2")));
+    }
   }
 
   @Test
