@@ -340,6 +340,8 @@ func (p *property) schema() object {
 		return object{"type": []any{"string", "null"}}
 	case manyTexts:
 		return object{"type": "array", "items": object{"type": "string"}}
+	case manyNumbers:
+		return object{"type": "array", "items": object{"type": "integer", "format": wholeNumber}}
 	case aWord:
 		return object{"type": "string", "enum": p.words}
 	case rowsOrNull:

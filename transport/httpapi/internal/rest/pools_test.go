@@ -70,6 +70,18 @@ func (s *service) pools(id string, with []string) {
 	}
 	s.want(204, "POST", "/v1/pools/orders/pin", `{"partition":3,"worker":"w2"}`)
 	s.want(204, "POST", "/v1/pools/orders/pin", `{"partition":3,"worker":""}`)
+	s.want(204, "POST", "/v1/pools/orders/park", `{"partition":3,"reason":"a bad record"}`)
+	parked := func() string {
+		return fmt.Sprint(s.want(200, "GET", "/v1/pools/orders/table", "").body["parked"])
+	}
+	list := fmt.Sprint(s.want(200, "GET", "/v1/pools/orders", "").body["parked_partitions"])
+	if parked() != "[3]" || !strings.Contains(list, "reason:a bad record") {
+		s.t.Errorf("the table has %s as parked, and the pool %s", parked(), list)
+	}
+	s.want(204, "POST", "/v1/pools/orders/resume", `{"partition":3}`)
+	if parked() != "<nil>" {
+		s.t.Errorf("parked after the resume: %s", parked())
+	}
 	if altered := s.want(200, "POST", "/v1/pools/orders/alter", `{"moves":4}`); altered.number("moves") != 4 || altered.text("zones") != "apart" {
 		s.t.Errorf("altered: %v", altered.body)
 	}
@@ -92,6 +104,10 @@ func TestWrongPoolRequests(t *testing.T) {
 	s.refuse(400, "bad_request", "POST", "/v1/pools/p/alter", `{"partitions":8}`)
 	s.refuse(400, "bad_request", "POST", "/v1/pools/p/evict", `{"worker":"w"}`)
 	s.refuse(400, "bad_request", "POST", "/v1/pools/p/pin", `{"partition":1}`)
+	s.refuse(400, "bad_request", "POST", "/v1/pools/p/park", `{"partition":1}`)
+	s.refuse(400, "bad_request", "POST", "/v1/pools/p/park", `{"partition":4,"reason":"r"}`)
+	s.refuse(400, "bad_request", "POST", "/v1/pools/p/resume", `{}`)
+	s.refuse(404, "no_pool", "POST", "/v1/pools/q/resume", `{"partition":1}`)
 	s.refuse(400, "bad_request", "GET", "/v1/pools/p/explain", "")
 	s.refuse(400, "bad_request", "DELETE", "/v1/pools/p", "")
 	s.refuse(400, "bad_request", "GET", "/v1/pools/p/table?since=4", "")

@@ -175,6 +175,7 @@ func exampleOf(r *route, f field, value, session, token string) (method, path, b
 	add("value", `"v"`)
 	add("worker", `"w"`)
 	add("to", `"v"`)
+	add("reason", `"r"`)
 	return r.method, path, "{" + strings.Join(parts, ",") + "}"
 }
 

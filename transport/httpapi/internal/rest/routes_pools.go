@@ -18,6 +18,10 @@ var (
 	fWorker     = field{name: "worker", in: inBody, required: true, least: 1, most: command.MaxWorkerBytes, about: "id of the worker"}
 	fPartitions = field{name: "partitions", in: inBody, kind: number, option: "PARTITIONS", least: 1, most: command.MaxPoolPartitions,
 		about: "number of partitions, 4096 by default; it cannot be changed later"}
+	fPartition = field{
+		name: "partition", in: inBody, kind: number, required: true,
+		most: command.MaxPoolPartitions - 1, about: "number of the partition",
+	}
 	fPoolSettings = []field{
 		{name: "zones", in: inBody, kind: choice, words: zoneWords(),
 			about: "apart picks a partition's next owner in another zone, and even gives each zone " +
@@ -135,10 +139,25 @@ var poolRoutes = []*route{
 	},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/pin", id: "pinPartition", command: "POOL.PIN", group: "pools", operators: true,
 		summary: "Assigns a partition to a worker whenever that worker is a member; for operators.",
-		fields: []field{fPool, {name: "partition", in: inBody, kind: number, required: true, most: command.MaxPoolPartitions - 1, about: "number of the partition"},
+		fields: []field{fPool, fPartition,
 			{name: "worker", in: inBody, required: true, most: command.MaxWorkerBytes,
 				about: "id of the worker; empty removes the pin"}},
 		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the pin was changed"}},
+	{
+		method: http.MethodPost, pattern: "/v1/pools/{name}/park", id: "parkPartition",
+		command: "POOL.PARK", group: "pools", operators: true,
+		summary: "Drains a partition, and leaves it without an owner until it is resumed; for " +
+			"operators.",
+		fields: []field{fPool, fPartition, fReason},
+		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the partition is parked"},
+	},
+	{
+		method: http.MethodPost, pattern: "/v1/pools/{name}/resume", id: "resumePartition",
+		command: "POOL.RESUME", group: "pools", operators: true,
+		summary: "Lets a parked partition have an owner again, or clears a suspect; for operators.",
+		fields:  []field{fPool, fPartition},
+		answer:  answer{kind: nothing, status: http.StatusNoContent, says: "the partition is resumed"},
+	},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/evict", id: "evictWorker", command: "POOL.EVICT", group: "pools", operators: true,
 		summary: "Tells a worker to hand over its partitions and leave; for operators. With now, " +
 			"they are reassigned immediately, and only fencing tokens protect the data.",

@@ -32,6 +32,7 @@ const (
 	aWord           // one of some words, which the native protocol tells by its number
 	rowsOrNull      // an array of objects, which the native protocol tells as one flat array of their values; or null
 	anObject
+	manyNumbers // an array of whole numbers
 )
 
 // find gives the property of that name, or nil.

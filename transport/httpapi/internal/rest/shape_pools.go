@@ -97,6 +97,8 @@ var (
 		{name: "delta", is: aFlag, about: "whether it has only the changes since from"}, pNow,
 		{name: "workers", is: rowsOrNull, of: memberShape, about: "all workers, or null if unchanged"},
 		{name: "changes", is: rowsOrNull, of: ownedShape, about: "partitions"},
+		{name: "parked", is: manyNumbers, rare: true,
+			about: "all parked partitions, also in a delta; absent if there are none"},
 		pNextOwners, pReport}}
 	explanationShape = &shape{"Explanation", "Where a key is, and why.", []property{
 		{name: "pool", about: "name of the pool"}, pIncarnation, pVersion,
