@@ -20,9 +20,11 @@ var Command = options.Command{
 	Name:    "pool",
 	Summary: "manage pools of partitions that workers share",
 	Usage: []string{
-		"[ls] [flags]", "show POOL [--table] [--wide] [flags]", "explain POOL KEY [flags]",
+		"[ls] [flags]", "show POOL [--table] [--worker ID] [--wide] [flags]",
+		"explain POOL KEY [flags]",
 		"create POOL [--partitions N] [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]", "alter POOL [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
 		"drain POOL WORKER --reason TEXT [--timeout D] [flags]", "evict POOL WORKER --reason TEXT [--now] [flags]", "pin POOL PARTITION WORKER|--off [flags]", "delete POOL [--incarnation ID] [flags]",
+		"park POOL PARTITION --reason TEXT [flags]", "resume POOL PARTITION [flags]",
 		"work POOL [flags] -- COMMAND [ARGUMENT…]",
 	},
 	Details: `A pool has a fixed number of partitions. A key always maps to the same partition. A
@@ -38,11 +40,13 @@ The actions are:
   drain    make a worker hand over its partitions and leave, and wait for that
   evict    do the same without waiting
   pin      assign a partition to a worker whenever that worker is a member
+  park     take a partition out of service
+  resume   put a parked partition back into service
   delete   delete a pool that has no workers
   work     run a program in any language as a worker
 
-coordd pool ACTION --help describes one action. If users are configured, alter, drain, evict, pin
-and delete require an operator.
+coordd pool ACTION --help describes one action. If users are configured, alter, drain, evict, pin,
+park, resume and delete require an operator.
 
 A leaving worker may wait for two warm-ups before it hands its partitions over. With --warmup 30s,
 give it about 120 seconds: terminationGracePeriodSeconds in Kubernetes, TimeoutStopSec in systemd.`,
@@ -57,12 +61,16 @@ give it about 120 seconds: terminationGracePeriodSeconds in Kubernetes, TimeoutS
 		{Line: "coordd pool evict orders worker-3 --reason 'host is down' --now",
 			Says: "do not wait for a worker that is unreachable"},
 		{Line: "coordd pool pin orders 17 worker-1", Says: "put a hot partition on a machine of its own"},
+		{Line: "coordd pool park orders 17 --reason 'bad record'",
+			Says: "keep a partition from crashing its owners"},
+		{Line: "coordd pool resume orders 17", Says: "serve it again after the repair"},
 	},
 }
 
 // Actions are the words that coordd pool takes first.
 var Actions = []string{
-	"ls", "show", "explain", "create", "alter", "drain", "evict", "pin", "delete", "work",
+	"ls", "show", "explain", "create", "alter", "drain", "evict", "pin", "park", "resume", "delete",
+	"work",
 }
 
 // poolRequest is what the command line of pool asks for.
@@ -72,6 +80,7 @@ type poolRequest struct {
 	settings    poolSettings
 	reason      options.Text
 	incarnation options.Text
+	worker      options.Text
 	timeout     options.Duration
 	now, off    bool
 	table, wide bool
@@ -133,7 +142,7 @@ func Run(ctx context.Context, env *cli.Env, arguments []string) error {
 	r.settings.declare(r.Set)
 	r.reason = options.Text{Placeholder: "TEXT"}
 	r.timeout = options.Duration{Value: time.Minute, AtLeast: time.Second, AtMost: time.Hour}
-	r.Var(&r.reason, "reason", "drain, evict: required; recorded in the log")
+	r.Var(&r.reason, "reason", "drain, evict, park: required; recorded in the log")
 	r.Var(&r.timeout, "timeout", "drain: how long to wait until the worker has left; the hand-over goes on after that")
 	r.Var(&r.incarnation, "incarnation",
 		"delete: only if the pool still has this ID, which coordd pool show prints; a pool that is "+
@@ -142,8 +151,11 @@ func Run(ctx context.Context, env *cli.Env, arguments []string) error {
 		"evict: reassign its partitions at once; only fencing tokens prevent conflicts")
 	r.BoolVar(&r.off, "off", false, "pin: unpin the partition")
 	r.BoolVar(&r.table, "table", false, "show: list every partition with its owner and token")
-	r.BoolVar(&r.wide, "wide", false, "show: also zones, weights, sessions and addresses of workers")
-	r.WithoutVariables("reason", "timeout", "incarnation", "now", "off", "table", "wide")
+	r.worker = options.Text{Placeholder: "ID"}
+	r.Var(&r.worker, "worker", "show: list the partitions that this worker owns")
+	r.BoolVar(&r.wide, "wide", false,
+		"show: also zones, weights, sessions and addresses of workers, and earlier deaths")
+	r.WithoutVariables("reason", "timeout", "incarnation", "now", "off", "table", "worker", "wide")
 	const most = 4
 	words, done, err := r.Operands(arguments, 0, most, "")
 	if done || err != nil {
@@ -166,14 +178,18 @@ type poolAction struct {
 func (r *poolRequest) actions() map[string]poolAction {
 	changeable := append([]string{"zones", "debounce", "drain", "moves"}, poolPolicyFlags...)
 	return map[string]poolAction{
-		"ls":      {do: r.list},
-		"show":    {operands: []string{"POOL"}, flags: []string{"table", "wide"}, do: r.showPool},
+		"ls": {do: r.list},
+		"show": {
+			operands: []string{"POOL"}, flags: []string{"table", "worker", "wide"}, do: r.showPool,
+		},
 		"explain": {operands: []string{"POOL", "KEY"}, do: r.explain},
 		"create":  {operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.create},
 		"alter":   {operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.alter},
 		"drain":   {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "timeout"}, do: r.drain},
 		"evict":   {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "now"}, do: r.evict},
 		"pin":     {operands: []string{"POOL", "PARTITION", "WORKER"}, flags: []string{"off"}, do: r.pin},
+		"park":    {operands: []string{"POOL", "PARTITION"}, flags: []string{"reason"}, do: r.park},
+		"resume":  {operands: []string{"POOL", "PARTITION"}, do: r.resume},
 		"delete":  {operands: []string{"POOL"}, flags: []string{"incarnation"}, do: r.delete},
 		"work":    {operands: []string{"POOL"}}, // for completion; runPoolWork runs it
 	}

@@ -101,11 +101,19 @@ type pinnedView struct {
 	Worker    string `json:"worker"` // empty: it is pinned no more
 }
 
-func (r *poolRequest) pin(ctx context.Context, words []string) error {
-	partition, err := strconv.Atoi(words[1])
+func parsePartition(word string) (int, error) {
+	partition, err := strconv.Atoi(word)
 	if err != nil || partition < 0 {
-		return options.Usagef("%q is not the number of a partition; coordd pool explain POOL KEY shows "+
-			"the partition of a key", words[1])
+		return 0, options.Usagef("%q is not the number of a partition; coordd pool explain POOL KEY "+
+			"shows the partition of a key", word)
+	}
+	return partition, nil
+}
+
+func (r *poolRequest) pin(ctx context.Context, words []string) error {
+	partition, err := parsePartition(words[1])
+	if err != nil {
+		return err
 	}
 	view := pinnedView{Pool: words[0], Partition: partition}
 	if !r.off {

@@ -12,7 +12,10 @@ var poolActionHelp = map[string]options.Action{
 		Summary: "show the workers of a pool and their partitions",
 		Details: `Draws the partitions as a ring, with one letter for each worker. Capital letters are
 partitions that stay with their worker, and lowercase letters are partitions that are moving. If
-the workers report their load, the hottest partitions are listed too.`,
+the workers report their load, the hottest partitions are listed too.
+
+Problems follow the workers: those that are silent, unhealthy or waiting, failing functions, parked
+and suspect partitions, and workers that have died in the last 15 minutes.`,
 	},
 	"explain": {Summary: "show which worker serves a key, and why"},
 	"create": {
@@ -39,6 +42,15 @@ them, so only fencing tokens prevent conflicts. The user and the reason are logg
 	"pin": {
 		Summary: "assign a partition to a worker whenever that worker is a member",
 		Details: "coordd pool explain shows the partition of a key." + poolOperatorsOnly,
+	},
+	"park": {
+		Summary: "take a partition out of service",
+		Details: `Its owner hands it back, and it gets no other until you resume it. Requests for its
+keys fail at once. The user and the reason are logged.` + poolOperatorsOnly,
+	},
+	"resume": {
+		Summary: "put a parked partition back into service",
+		Details: "This also clears a suspect partition, and ends its delay." + poolOperatorsOnly,
 	},
 	"delete": {
 		Summary: "delete a pool",

@@ -3,6 +3,7 @@ package poolcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/pools"
@@ -22,15 +23,28 @@ func (r *poolRequest) list(ctx context.Context, _ []string) error {
 		if len(all) == 0 {
 			return "there is no pool; make one with coordd pool create POOL\n"
 		}
-		rows := table.New(r.Env.Color(), "NAME", "PARTITIONS", "WORKERS", "OWNED", "MOVING", "FREE",
-			"OVERDUE", "VERSION")
-		for _, pool := range all {
-			rows.Row(table.Text(pool.Name), table.Number(pool.Partitions), table.Number(pool.WorkersTotal),
-				table.Number(pool.Owned), table.Number(pool.Moving()), freeCell(pool), overdueCell(pool),
-				table.Number(int(pool.Version)))
-		}
-		return rows.String()
+		return poolList(all, r.Env.Color())
 	})
+}
+
+// poolList has a column of problems only if some pool has one.
+func poolList(all []pools.Pool, paint bool) string {
+	header := []string{
+		"NAME", "PARTITIONS", "WORKERS", "OWNED", "MOVING", "FREE", "OVERDUE", "VERSION",
+	}
+	if slices.ContainsFunc(all, func(pool pools.Pool) bool { return problems(pool) != "" }) {
+		header = append(header, "PROBLEMS")
+	}
+	rows := table.New(paint, header...)
+	for _, pool := range all {
+		cells := []table.Cell{
+			table.Text(pool.Name), table.Number(pool.Partitions), table.Number(pool.WorkersTotal),
+			table.Number(pool.Owned), table.Number(pool.Moving()), freeCell(pool), overdueCell(pool),
+			table.Number(int(pool.Version)), table.Bad(problems(pool)),
+		}
+		rows.Row(cells[:len(header)]...)
+	}
+	return rows.String()
 }
 
 // freeCell marks partitions that nobody serves.
@@ -60,11 +74,19 @@ func (r *poolRequest) showPool(ctx context.Context, words []string) error {
 		return err
 	}
 	view := poolView{Pool: pools.ReadPool(answer)}
-	if r.table {
+	worker := r.worker.Value
+	isWorker := func(w pools.Worker) bool { return w.ID == worker }
+	if r.Given("worker") && !slices.ContainsFunc(view.Workers, isWorker) {
+		return fmt.Errorf("pool %s has no worker %s; coordd pool show lists its workers",
+			table.Printable(words[0]), table.Printable(worker))
+	}
+	listPartitions := r.table || worker != ""
+	if listPartitions {
 		if answer, err = r.do(ctx, "POOL.TABLE", words[0]); err != nil {
 			return err
 		}
-		view.Table = pools.ReadPartitions(answer)
+		view.Table = slices.DeleteFunc(pools.ReadPartitions(answer),
+			func(p pools.Partition) bool { return worker != "" && p.Owner != worker })
 	}
 	return r.Show(view, func() string {
 		paint := r.Env.Color()
@@ -72,11 +94,12 @@ func (r *poolRequest) showPool(ctx context.Context, words []string) error {
 		if len(view.Workers) > 0 {
 			text += "\n" + workerBars(view.Pool, paint)
 		}
+		text += failureReport(view.Pool, r.wide, paint)
 		text += policyReport(view.Pool, paint)
 		if r.wide && len(view.Workers) > 0 {
 			text += "\n" + workerDetails(view.Pool, paint)
 		}
-		if r.table {
+		if listPartitions {
 			text += "\n" + partitionTable(view.Table, paint)
 		}
 		return text
@@ -142,13 +165,10 @@ func workerBars(pool pools.Pool, paint bool) string {
 }
 
 func workerState(w pools.Worker) table.Cell {
-	if w.State == "active" && w.Starting {
-		return table.Bad("starting")
+	if w.Status == "active" {
+		return table.Good(w.Status)
 	}
-	if w.State == "active" {
-		return table.Good(w.State)
-	}
-	return table.Bad(w.State)
+	return table.Bad(w.Status)
 }
 
 func workerDetails(pool pools.Pool, paint bool) string {
@@ -169,12 +189,16 @@ func partitionTable(partitions []pools.Partition, paint bool) string {
 		if p.Token == "0" {
 			token = table.Plain("")
 		}
-		rows.Row(table.Number(p.Partition), table.Text(p.Owner), token, partitionState(p.State))
+		rows.Row(table.Number(p.Partition), table.Text(p.Owner), token,
+			partitionState(p.State, p.Parked))
 	}
 	return rows.String()
 }
 
-func partitionState(state string) table.Cell {
+func partitionState(state string, parked bool) table.Cell {
+	if parked && state == "free" {
+		return table.Bad("parked")
+	}
 	if state == "owned" {
 		return table.Plain(state)
 	}
@@ -199,8 +223,8 @@ func (r *poolRequest) explain(ctx context.Context, words []string) error {
 	return r.Show(e, func() string {
 		rows := table.New(r.Env.Color(), "PARTITION", "OWNER", "TOKEN", "STATE", "TARGET", "ADDRESS")
 		rows.Row(table.Number(e.Partition), table.Text(e.Owner),
-			table.Plain(strings.TrimPrefix(e.Token, "0")), partitionState(e.State), table.Text(e.Target),
-			table.Text(e.Address))
+			table.Plain(strings.TrimPrefix(e.Token, "0")), partitionState(e.State, e.Parked),
+			table.Text(e.Target), table.Text(e.Address))
 		text := rows.String() + "\n"
 		for line := range strings.Lines(e.Text) {
 			text += table.Printable(strings.TrimSuffix(line, "\n")) + "\n"

@@ -41,6 +41,15 @@ func TestReadPool(t *testing.T) {
 	}
 }
 
+func TestReadPoolBeforeFinalization(t *testing.T) {
+	pool := ReadPool(mapping("free", 3, "workers", array(
+		mapping("state", "active", "starting", 1), mapping("state", "leaving", "starting", 1))))
+	if pool.Unserved != 3 || pool.Workers[0].Status != "starting" ||
+		pool.Workers[1].Status != "leaving" {
+		t.Errorf("%+v", pool)
+	}
+}
+
 // What an older or newer cluster leaves out, or spells otherwise, is nothing and no fault.
 func TestReadNonsense(t *testing.T) {
 	for _, value := range []wire.Value{{}, text("x"), array(integer(1)), mapping("partitions", -3, "workers", "no list", "changes", array(integer(1), integer(2)))} {
@@ -56,7 +65,10 @@ func TestReadNonsense(t *testing.T) {
 
 func TestReadPartitions(t *testing.T) {
 	table := ReadPartitions(mapping("partitions", 3, "changes", array(integer(1), text("w"), integer(math.MaxInt64), integer(2), integer(9), text("w"), integer(1), integer(1))))
-	want := []Partition{{0, "", "0", "free"}, {1, "w", "9223372036854775807", "draining"}, {2, "", "0", "free"}}
+	want := []Partition{
+		{0, "", "0", "free", false}, {1, "w", "9223372036854775807", "draining", false},
+		{2, "", "0", "free", false},
+	}
 	if len(table) != 3 || table[0] != want[0] || table[1] != want[1] || table[2] != want[2] {
 		t.Errorf("%+v", table)
 	}

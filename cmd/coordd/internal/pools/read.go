@@ -33,6 +33,8 @@ type Pool struct {
 	Tolerance int            `json:"tolerance,omitempty"`
 	Preparing int            `json:"preparing"`
 	Hottest   []HotPartition `json:"hottest,omitempty"`
+
+	Failures
 }
 
 // HotPartition is a partition with its reported load, in units of work per minute.
@@ -75,6 +77,8 @@ type Worker struct {
 	MemberMs      int64 `json:"member_ms"`
 	Preparing     int   `json:"preparing"`
 	Load          int64 `json:"load"` // units of work per minute
+
+	Condition
 }
 
 // Gives is how many of its partitions others are to have: those that drain, or what it has beyond its target. Partitions that it gives and gets at the same time cancel out.
@@ -89,6 +93,7 @@ type Partition struct {
 	Owner     string `json:"owner,omitempty"`
 	Token     string `json:"token"` // of the last grant; "0" when it was never granted
 	State     string `json:"state"` // free, owned or draining
+	Parked    bool   `json:"parked,omitempty"`
 }
 
 // Explanation says where a key is, and why.
@@ -102,6 +107,7 @@ type Explanation struct {
 	Address     string   `json:"address,omitempty"`
 	Token       string   `json:"token"`
 	State       string   `json:"state"`
+	Parked      bool     `json:"parked,omitempty"`
 	Target      string   `json:"target,omitempty"`
 	Standbys    []string `json:"standbys,omitempty"`
 	Text        string   `json:"text"`
@@ -130,7 +136,7 @@ func ReadPool(value wire.Value) Pool {
 		Draining: f.Count("draining"), Free: f.Count("free"), Waiting: f.Count("waiting"),
 		Overdue: f.Count("overdue"), WarmupMs: f.Number("warmup_ms"), Balance: f.Text("balance"),
 		ReportMs: f.Number("report_ms"), Tolerance: f.Count("tolerance"),
-		Preparing: f.Count("preparing"),
+		Preparing: f.Count("preparing"), Failures: readFailures(f, now),
 	}
 	for _, hot := range f.Maps("hottest") {
 		pool.Hottest = append(pool.Hottest,
@@ -143,7 +149,7 @@ func ReadPool(value wire.Value) Pool {
 			State: w.Text("state"), ReservedForMs: w.Until("until_ms", now).Milliseconds(),
 			Owned: w.Count("owned"), Draining: w.Count("draining"), Target: w.Count("target"),
 			MemberMs: max(0, now-w.Number("since_ms")), Preparing: w.Count("preparing"),
-			Load: w.Number("load"), Starting: w.Number("starting") != 0,
+			Load: w.Number("load"), Starting: w.Number("starting") != 0, Condition: readCondition(w, now),
 		})
 	}
 	return pool
@@ -162,7 +168,16 @@ func ReadPartitions(value wire.Value) []Partition {
 		token, _ := rows[2].Int()
 		state, _ := rows[3].Int()
 		if number >= 0 && number < int64(len(table)) {
-			table[number] = Partition{int(number), string(rows[1].Text), strconv.FormatInt(token, 10), stateOf(state)}
+			table[number] = Partition{
+				Partition: int(number), Owner: string(rows[1].Text),
+				Token: strconv.FormatInt(token, 10), State: stateOf(state),
+			}
+		}
+	}
+	for _, parked := range f.List("parked") {
+		number, _ := parked.Int()
+		if number >= 0 && number < int64(len(table)) {
+			table[number].Parked = true
 		}
 	}
 	return table
@@ -176,6 +191,7 @@ func ReadExplanation(key string, value wire.Value) Explanation {
 		Version: f.Number("version"), Partition: f.Count("partition"), Owner: f.Text("owner"),
 		Address: f.Text("address"), Token: strconv.FormatInt(f.Number("token"), 10),
 		State: stateOf(f.Number("state")), Target: f.Text("target"), Text: f.Text("text"),
+		Parked: f.Flag("parked"),
 	}
 	e.Standbys = f.Texts("standbys")
 	return e
