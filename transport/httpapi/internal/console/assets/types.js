@@ -110,10 +110,16 @@
  * @property {number} since_ms
  * @property {number} until_ms
  * @property {number} [load]
+ * @property {string} [status]
+ * @property {number} [silent_ms]
+ * @property {string} [unhealthy]
+ * @property {number} [unhealthy_since_ms]
+ * @property {number} [waiting_until_ms]
+ * @property {number} [failing]
  */
 
 /**
- * @typedef {object} Pool from /v1/pools/{name}
+ * @typedef {object} PoolSummary a row of /v1/pools
  * @property {string} name
  * @property {number} now_ms
  * @property {number} partitions
@@ -124,7 +130,29 @@
  * @property {number} free
  * @property {number} drain_ms
  * @property {number} workers_total
+ * @property {number} [unserved]
+ * @property {number} [parked]
+ * @property {number} [suspects]
+ * @property {number} [silent_workers]
+ * @property {number} [unhealthy_workers]
+ * @property {number} [waiting_workers]
+ * @property {number} [failing_functions]
+ * @property {number} [lost_workers]
+ * @property {number} [last_lost_ms]
+ * @property {number} [wait_ms]
+ * @property {number} [wait_until_ms]
+ * @property {boolean} [shared_failure]
+ */
+
+/** @typedef {PoolSummary & PoolLists} Pool from /v1/pools/{name} */
+
+/**
+ * @typedef {object} PoolLists
  * @property {Worker[]} workers
+ * @property {{partition: number, reason: string, actor: string, since_ms: number}[]}
+ *   [parked_partitions]
+ * @property {{partition: number, deaths: number, delayed_until_ms: number}[]} [suspect_partitions]
+ * @property {{worker: string, at_ms: number, lifetime_ms: number, partitions: number}[]} [lost]
  * @property {{partition: number, worker: string, load: number}[]} [hottest]
  */
 

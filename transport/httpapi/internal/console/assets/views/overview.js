@@ -15,8 +15,10 @@ import { omitted, top } from './locks.js';
 import { moveList } from './moves.js';
 import { nodeTable } from './nodes.js';
 import { loadOverruns, overrunWarning } from './overruns.js';
+import { poolWarnings } from './pool-problems.js';
 
 /** @typedef {import('../types.js').Metrics} Metrics */
+/** @typedef {import('../types.js').PoolSummary} PoolSummary */
 /** @typedef {import('../types.js').TopPage} TopPage */
 
 const rowsShown = 5;
@@ -37,7 +39,7 @@ export function overview(cluster) {
     const { level, title, text } = verdict(cluster);
     show(element,
       el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
-      warningList(metrics.current, overrunWarning(overruns.value)),
+      warningList(metrics.current, overrunWarning(overruns.value), pools.current?.pools ?? []),
       numbers(metrics.current, oldest.current),
       omitted(oldest.current) !== '' && note(omitted(oldest.current)),
       nodeTable(cluster, false),
@@ -55,6 +57,8 @@ export function overview(cluster) {
   /** @type {Polled<{moves: import('./moves.js').Move[]}>} */
   const moves = new Polled(5000, signal, () => get('v1/moves', {}, signal), draw);
   const overruns = new Polled(15_000, signal, () => loadOverruns(1, signal), draw);
+  /** @type {Polled<{pools: PoolSummary[]}>} */
+  const pools = new Polled(5000, signal, () => get('v1/pools', {}, signal), draw);
   const feed = new Feed({ lost: true }, signal);
   cluster.addEventListener('change', draw, { signal });
   feed.addEventListener('change', draw, { signal });
@@ -71,8 +75,9 @@ export function overview(cluster) {
 /**
  * @param {Metrics | undefined} metrics
  * @param {HTMLElement | undefined} overrun
+ * @param {PoolSummary[]} pools
  */
-function warningList(metrics, overrun) {
+function warningList(metrics, overrun, pools) {
   const all = warnings(metrics?.nodes ?? []);
   const items = all.slice(0, rowsShown).map(({ level, text }) =>
     el('li', { class: level }, text, ' ', el('a', { href: '#/nodes' }, 'Details')));
@@ -83,7 +88,7 @@ function warningList(metrics, overrun) {
     items.push(el('li', { class: 'warn' }, `${count(all.length - rowsShown)} more warnings. `,
       el('a', { href: '#/nodes' }, 'Details')));
   }
-  return el('ul', { class: 'warnings', 'aria-label': 'Warnings' }, items);
+  return el('ul', { class: 'warnings', 'aria-label': 'Warnings' }, items, poolWarnings(pools));
 }
 
 /**

@@ -1,21 +1,25 @@
-// One pool: each worker's share, the partitions that are moving, and the owner of a key.
+// One pool: its problems, each worker's share, and the partitions that are moving.
 
-import { explain, get, path, post } from '../api.js';
-import { perform } from '../act.js';
+import { get, path, Refusal } from '../api.js';
 import { bar } from '../chart.js';
 import { heard } from '../clock.js';
-import { el, onAct, show } from '../dom.js';
+import { el, onAct } from '../dom.js';
 import { matcher } from '../filters.js';
-import { count, counted, duration, percent, plain, rate, sentence, shortName } from '../format.js';
+import { count, counted, duration, percent, plain, rate } from '../format.js';
 import { elapsed, remaining } from '../holders.js';
 import { ambiguityNote } from '../names.js';
-import { facts, note, section, table } from '../table.js';
+import { note, section, table } from '../table.js';
 import { watched } from '../watched.js';
+import { drain, evict, park, resume } from './pool-actions.js';
+import { keyLookup, Owners, partitionLookup } from './pool-lookups.js';
+import {
+  lostWorkers, parkedPartitions, problemList, since, suspectPartitions,
+} from './pool-problems.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Pool} Pool */
 /** @typedef {import('../types.js').Worker} Worker */
-/** @typedef {{partition: number, owner: string, state: string}} Partition */
+/** @typedef {import('./pool-lookups.js').Partition} Partition */
 
 const partitionsListed = 12;
 
@@ -27,31 +31,59 @@ const partitionsListed = 12;
  */
 export function pool(cluster, name, into, signal) {
   const body = el('div', { class: 'stack' });
-  into.append(ambiguityNote(name), body, keyLookup(name, signal));
+  const owners = new Owners(name);
+  const partitions = partitionLookup(cluster, owners, signal);
+  const lookups = el('div', { class: 'stack' }, keyLookup(cluster, name, signal),
+    partitions.element);
+  into.append(ambiguityNote(name), body, lookups);
+  /** @returns {Promise<{info?: Pool}>} without info if the pool does not exist */
   const load = async () => {
-    /** @type {Pool} */
-    const info = await get(path`pools/${name}`, {}, signal);
-    heard(info);
-    /** @type {{changes?: Partition[] | null}} */
-    const { changes } = info.draining > 0 ? await get(path`pools/${name}/table`, {}, signal) : {};
-    return { info, draining: (changes ?? []).filter(({ state }) => state === 'draining') };
+    try {
+      /** @type {Pool} */
+      const info = await get(path`pools/${name}`, {}, signal);
+      heard(info);
+      if (info.draining > 0) {
+        await owners.refresh(signal);
+      }
+      return { info };
+    } catch (error) {
+      if (error instanceof Refusal && error.code === 'no_pool') {
+        return {};
+      }
+      throw error;
+    }
   };
   let filter = '';
-  const seen = watched(body, signal, load, ({ info, draining }) => [
-    el('div', {}, el('h2', { class: 'name' }, plain(info.name)), el('p', {}, summary(info))),
-    workers(cluster, info, filter),
-    info.draining + info.waiting > 0 && moving(info, draining),
-    hottest(info),
-  ]);
+  const seen = watched(body, signal, load, ({ info }) => {
+    const title = el('h2', { class: 'name' }, plain(name));
+    lookups.hidden = !info;
+    if (!info) {
+      return [el('div', {}, title, el('p', {}, 'This pool was deleted, or has never existed.'))];
+    }
+    const draining = info.draining > 0 ? owners.select(({ state }) => state === 'draining') : [];
+    return [
+      el('div', {}, title, el('p', {}, summary(info))),
+      problemList(info),
+      workers(cluster, info, filter),
+      suspectPartitions(cluster, info),
+      parkedPartitions(cluster, info),
+      info.draining + info.waiting > 0 && moving(info, draining),
+      hottest(info),
+      lostWorkers(info),
+    ];
+  });
   body.addEventListener('input', (event) => {
     filter = /** @type {HTMLInputElement} */ (event.target).value.trim();
     seen.draw();
   });
-  onAct(body, {
-    evict: async ({ worker = '', epoch = '', state = '' }) => {
-      await evict(name, { worker, epoch, state });
-      seen.again();
-    },
+  /** @param {(name: string, data: DOMStringMap) => Promise<void>} action */
+  const act = (action) => async (/** @type {DOMStringMap} */ data) => {
+    await action(name, data);
+    seen.again();
+  };
+  onAct(into, {
+    drain: act(drain), evict: act(evict), park: act(park), resume: act(resume),
+    partitions: ({ worker = '' }) => partitions.showWorker(worker),
   });
 }
 
@@ -81,20 +113,15 @@ function workers(cluster, info, filter) {
   const rows = info.workers.filter(({ worker, zone, address }) =>
     [worker, zone, address].some(matches)).map((worker) => ({
     key: worker.worker,
-    class: worker.state === 'active' && !worker.starting ? '' : 'warn',
+    class: statusOf(worker) === 'active' && !worker.failing ? '' : 'warn',
     values: [worker.worker, worker.zone, worker.owned, worker.target,
-      ...(loads ? [worker.load ?? 0] : []), worker.state, -worker.since_ms],
+      ...(loads ? [worker.load ?? 0] : []), statusOf(worker), -worker.since_ms],
     cells: [
       [el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
         worker.address && el('small', {}, ` ${plain(worker.address)}`)],
       plain(worker.zone || '–'), share(worker, info.partitions, scale), count(worker.target),
       ...(loads ? [worker.load === undefined ? '–' : rate(worker.load)] : []),
-      stateOf(worker), elapsed(worker),
-      cluster.operator && el('button', {
-        type: 'button', 'data-act': 'evict', 'data-worker': worker.worker,
-        'data-epoch': worker.epoch, 'data-state': worker.state,
-        'aria-label': `Evict ${plain(worker.worker)}`,
-      }, 'Evict…'),
+      stateOf(worker, info), elapsed(worker), buttons(cluster, worker),
     ],
   }));
   const label = 'Filter by worker, zone or address';
@@ -122,15 +149,56 @@ function share({ owned, draining, target }, partitions, scale) {
       target / scale)];
 }
 
-/** @param {Worker} worker */
-function stateOf(worker) {
-  if (worker.state === 'reserved') {
-    return ['Offline', el('small', {}, ` Its share is kept for ${remaining(worker.until_ms)}.`)];
-  }
-  if (worker.state === 'active' && worker.starting) {
-    return 'Starting';
-  }
-  return worker.state === 'active' ? 'Active' : 'Leaving';
+/**
+ * @param {Cluster} cluster
+ * @param {Worker} worker
+ */
+function buttons(cluster, { worker, epoch, state }) {
+  /**
+   * @param {string} word
+   * @param {string} text
+   * @param {string} label
+   */
+  const button = (word, text, label) => el('button', {
+    type: 'button', 'data-act': word, 'data-key': word, 'data-worker': worker, 'data-epoch': epoch,
+    'data-state': state, 'aria-label': `${label} ${plain(worker)}`,
+  }, text);
+  return el('span', { class: 'worker-buttons' },
+    button('partitions', 'Partitions', 'Partitions of'),
+    cluster.operator && state === 'active' && button('drain', 'Drain…', 'Drain'),
+    cluster.operator && button('evict', 'Evict…', 'Evict'));
+}
+
+/**
+ * Nodes report a status only once their upgrade to 0.15 is finalized.
+ * @param {Worker} worker
+ */
+const statusOf = ({ status, state, starting }) =>
+  status ?? (state === 'active' && starting ? 'starting' : state);
+
+/** @type {Record<string, string>} */
+const statusNames = {
+  reserved: 'Offline', silent: 'Silent', leaving: 'Leaving', unhealthy: 'Unhealthy',
+  starting: 'Starting', waiting: 'Waiting', active: 'Active',
+};
+
+/**
+ * @param {Worker} worker
+ * @param {Pool} info
+ */
+function stateOf(worker, info) {
+  const status = statusOf(worker);
+  const reasons = [
+    status === 'reserved' && `Its share is kept for ${remaining(worker.until_ms)}.`,
+    worker.silent_ms && `No renewal for ${duration(worker.silent_ms)}.`,
+    worker.unhealthy && 'Its check has failed for ' +
+      `${since(info, worker.unhealthy_since_ms ?? 0)}: ${plain(worker.unhealthy)}`,
+    status === 'waiting' &&
+      `It gets a share in ${remaining(worker.waiting_until_ms ?? 0)}, after an early failure.`,
+    worker.failing && `${counted(worker.failing, 'function keeps', 'functions keep')} failing.`,
+  ];
+  return [statusNames[status] ?? plain(status), ...reasons.filter(Boolean).map((text) =>
+    el('small', { class: 'worker-reason' }, ` ${text}`))];
 }
 
 /**
@@ -171,55 +239,4 @@ function hottest({ hottest: partitions }) {
         cells: [partition, plain(worker || '–'),
           [rate(load), bar([{ class: 'owned', to: load / scale }])]],
       }))));
-}
-
-/**
- * @param {string} name of the pool
- * @param {AbortSignal} signal
- */
-function keyLookup(name, signal) {
-  const key = /** @type {HTMLInputElement} */ (el('input', {
-    required: true, placeholder: 'Key', 'aria-label': 'Key', autocomplete: 'off',
-    autocapitalize: 'none', spellcheck: 'false',
-  }));
-  const form = el('form', { class: 'lookup' }, key, el('button', { type: 'submit' }, 'Look up'));
-  const result = el('div', { class: 'result', role: 'status' });
-  form.addEventListener('submit', async (event) => {
-    event.preventDefault();
-    try {
-      const found = await get(path`pools/${name}/explain`, { key: key.value }, signal);
-      show(result, facts([['Partition', String(found.partition)],
-        ['Owner', plain(found.owner || 'None')], ['Address', plain(found.address)],
-        ['Fencing token', found.token],
-        ['Moving to', found.target !== found.owner && plain(found.target)]]),
-      String(found.text).trim().split('\n').map((line) => note(sentence(plain(line.trim())))));
-    } catch (error) {
-      show(result, el('p', { class: 'failure' }, explain(error)));
-    }
-  });
-  return section('h3', 'Find the owner of a key', form, result);
-}
-
-/**
- * @param {string} name of the pool
- * @param {Pick<Worker, 'worker' | 'epoch' | 'state'>} member
- */
-function evict(name, { worker, epoch, state }) {
-  const offline = state === 'reserved';
-  return perform({
-    title: `Evict ${shortName(worker)} from ${shortName(name)}?`,
-    details: ambiguityNote(name),
-    text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
-      : 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
-    reason: 'events',
-    now: offline ? undefined : {
-      label: 'Do not wait for the worker to drain.',
-      text: 'It may still be working, so only fencing tokens protect your data.',
-    },
-    button: 'Evict worker',
-    run: async ({ reason, now }) => {
-      const answer = await post(path`pools/${name}/evict`, { worker, epoch, reason, now });
-      return `Evicting ${shortName(worker)}, which had ${counted(answer.partitions, 'partition')}.`;
-    },
-  });
 }

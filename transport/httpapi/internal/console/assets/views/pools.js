@@ -2,9 +2,10 @@
 
 import { get } from '../api.js';
 import { el } from '../dom.js';
-import { count, counted, plain } from '../format.js';
+import { counted, plain } from '../format.js';
 import { watched } from '../watched.js';
 import { pool } from './pool.js';
+import { problems } from './pool-problems.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 
@@ -33,7 +34,8 @@ export function pools(cluster) {
   };
   const seen = watched(menu, controller.signal,
     async () => (await get('v1/pools', {}, controller.signal)).pools, (all) => {
-      open(chosen || all.map((/** @type {any} */ one) => one.name).sort()[0] || '');
+      chosen ||= all.map((/** @type {any} */ one) => one.name).sort()[0] ?? '';
+      open(chosen);
       return [choices(all, drawn)];
     });
   return {
@@ -69,5 +71,7 @@ function choices(all, chosen) {
       'aria-current': one.name === chosen ? 'true' : null,
     }, el('strong', {}, plain(one.name)), ' ',
     el('small', {}, `${counted(one.workers_total, 'worker')}, ` +
-      `${count(one.partitions)} partitions`)))));
+      counted(one.partitions, 'partition')),
+    problems(one).slice(0, 1).map(({ level, text }) =>
+      el('small', { class: `problem state ${level}` }, text))))));
 }
