@@ -193,6 +193,60 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of pool {{ $labels.pool }} have no owner"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolpartitionsunowned
+      - alert: CoorddPoolPartitionsUnserved
+        expr: >-
+          max by (job, pool) ((coordd_pool_unserved_partitions - coordd_pool_unowned_partitions)
+            and on (job, instance) coordd_is_leader == 1) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} partitions of pool {{ $labels.pool }} have a failed owner"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolpartitionsunserved
+      - alert: CoorddPoolWorkerUnhealthy
+        expr: >-
+          max by (job, pool) ((coordd_pool_unhealthy_workers + coordd_pool_silent_workers)
+            and on (job, instance) coordd_is_leader == 1) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} workers of pool {{ $labels.pool }} are unhealthy or silent"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolworkerunhealthy
+      - alert: CoorddPoolFunctionsFailing
+        expr: >-
+          max by (job, pool) (
+            coordd_pool_failing_functions and on (job, instance) coordd_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "the work on {{ $value }} partitions of pool {{ $labels.pool }} keeps failing"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolfunctionsfailing
+      # Workers that die together, as with their machine, count once.
+      - alert: CoorddPoolWorkersDying
+        expr: >-
+          max by (job, pool) (changes(coordd_pool_lost_workers_total[30m])
+            and on (job, instance) coordd_is_leader == 1) >= 3
+        labels: {severity: ticket}
+        annotations:
+          summary: "workers of pool {{ $labels.pool }} keep dying"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolworkersdying
+      # A suspect stays one while it is parked, but then needs no further action.
+      - alert: CoorddPoolPartitionSuspect
+        expr: >-
+          max by (job, pool) ((coordd_pool_suspect_partitions - coordd_pool_parked_partitions)
+            and on (job, instance) coordd_is_leader == 1) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "a partition of pool {{ $labels.pool }} seems to crash its owners"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolpartitionsuspect
+      - alert: CoorddPoolPartitionsParked
+        expr: >-
+          max by (job, pool) (min_over_time(coordd_pool_parked_partitions[30m])
+            and on (job, instance) coordd_is_leader == 1) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} partitions of pool {{ $labels.pool }} are still parked"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolpartitionsparked
       - alert: CoorddPoolHandoverOverdue
         expr: >-
           max by (job, pool) (

@@ -42,6 +42,7 @@ func TestAlerts(t *testing.T) {
 	p.awaitAlert("CoorddPoolWarmupTimeouts")
 	p.awaitAlert("CoorddPoolHandoverOverdue")
 	p.awaitAlert("CoorddPoolPartitionsUnowned")
+	w.failPools(p)
 	proxyJob, bypass, breakProxy := w.startMove()
 	p.configure(targets, w.guardedJobs()+proxyJob)
 	p.reload()

@@ -70,3 +70,44 @@ func (w *world) breakPools() {
 	do("POOL.LEAVE absent a SESSION RESTART 600000",
 		"POOL.REPORT stuck a SESSION 0 5000", "POOL.JOIN stuck b SESSION")
 }
+
+// failPools causes the alerts about bad workers and partitions, and waits for them.
+func (w *world) failPools(p *prometheus) {
+	w.t.Helper()
+	c, err := dial(w.cluster.Nodes[0].RedisAddr)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	do := func(command string) {
+		w.t.Helper()
+		if reply, err := c.DoLines(command); err != nil || reply.Err() != nil {
+			w.t.Fatalf("%s: %v, %v", command, err, reply.Err())
+		}
+	}
+	join := func(pool, report string) (session string) {
+		w.t.Helper()
+		opened, _ := c.DoLines("SESSION.OPEN PX 600000")
+		id, _ := opened.Lookup("session")
+		secret, _ := opened.Lookup("secret")
+		session = fmt.Sprintf("%s %s", id.Text, secret.Text)
+		do("POOL.JOIN " + pool + " a SESSION " + session)
+		do("POOL.SYNC " + pool + " a SESSION " + session + " REPORT 1 STARTED " + report)
+		return session
+	}
+	do("POOL.CREATE parked PARTITIONS 4")
+	do("POOL.PARK parked 1 REASON test")
+	do("POOL.CREATE unhealthy PARTITIONS 4 DEBOUNCE 0")
+	join("unhealthy", "UNHEALTHY database FAILING 2")
+	do("POOL.CREATE crashing PARTITIONS 1 DEBOUNCE 0")
+	for range 5 {
+		time.Sleep(2 * time.Second) // for a scrape
+		do("SESSION.CLOSE " + join("crashing", "CRASHED"))
+	}
+	for _, name := range []string{
+		"WorkersDying", "PartitionSuspect", "PartitionsUnserved", "FunctionsFailing",
+		"WorkerUnhealthy", "PartitionsParked",
+	} {
+		p.awaitAlert("CoorddPool" + name)
+	}
+}
