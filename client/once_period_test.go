@@ -79,6 +79,23 @@ func TestOncePerCountsFromTheStartOfACall(t *testing.T) {
 	}
 }
 
+// A node that resumes after a pause finds a request whose age is long out of date.
+func TestOncePerCorrectsARequestThatArrivesLate(t *testing.T) {
+	t.Parallel()
+	const period, delay = 10 * time.Second, 6 * time.Second
+	for _, limit := range []time.Duration{0, time.Minute} {
+		withOnce(t, func(o *onceTest) {
+			must(o.first.Ready(o.t.Context()))
+			o.wantPer(client.Ran, o.second, period)
+			returns := time.Now().Add(delay)
+			o.links.delay(func(string, []byte) time.Duration { return time.Until(returns) })
+			o.wantPer(client.AlreadyDone, o.first, period, client.MaxWait(limit))
+			time.Sleep(time.Second)
+			o.wantPer(client.Ran, o.second, period) // the lock is free again
+		})
+	}
+}
+
 func TestOncePerSkipsAWaiterAfterALongRun(t *testing.T) {
 	t.Parallel()
 	withOnce(t, func(o *onceTest) {

@@ -104,22 +104,24 @@ func (e *effects) continueRun(
 	s := e.m.state
 	a, _ := s.acquires.Get(id)
 	run := s.runOf(op)
+	checked := a.job // whether an earlier check of the run still applies
 	if a.job {
 		first, _ := s.runs.Get(id)
 		if first.tick != run.tick || first.period != run.period {
 			return run, new(command.Errorf(command.CodeConflict, "the owner or request number already "+
 				"has or wants %s for another run; nothing was done", quote(run.job)))
 		}
-		run.began = min(run.began, first.began) // a delay can only have made it later
+		// A delay can only have made it later, so that a run that is done looked like the next one.
+		checked, run.began = first.began <= run.began, min(run.began, first.began)
 	}
 	switch {
 	case a.stage == stageWaiting && s.isDone(run):
 		e.skipWait(id, a)
 		return run, new(doneReply(run.job))
-	case a.job:
-	case s.isDone(run): // this may be a late copy, whose client is working
-		return run, new(doneReply(run.job).With(new(command.Details).Bool("cancel", true)))
-	case !s.predatesJobs(id):
+	case !checked && s.isDone(run): // this may be a late copy, whose client is working
+		return run, new(doneReply(run.job).With(
+			new(command.Details).Bool("cancel", true).Text("waiter", id.String())))
+	case !a.job && !s.predatesJobs(id):
 		if problem := e.admitRun(run, op); problem != nil {
 			return run, problem
 		}

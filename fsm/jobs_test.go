@@ -199,6 +199,30 @@ func TestRepeatKeepsEarliestBeginning(t *testing.T) {
 	}
 }
 
+// The first copy of a request is delayed by more than half a period, so it looks like the next run.
+func TestRepeatShowsThatGrantedRunIsDone(t *testing.T) {
+	for _, numbered := range []bool{false, true} {
+		l := jobLog(t, versions.Jobs)
+		call := l.jobWait(periodRun(10_000))
+		l.completeRun(jobAcquire("job", call.Run))
+		send := func(ageMs int64) command.Op {
+			call.AgeMilliseconds = ageMs
+			if numbered {
+				return command.Numbered{By: call.Acquire.By, Number: 1, Op: call}
+			}
+			return call
+		}
+		l.now += 7000
+		token := l.number(l.must(send(0))[0], "token")
+		l.must(send(1000))
+		l.expectCode(send(7000), command.CodeDone)
+		l.expectCode(send(7000), command.CodeDone) // the first answer may have been lost
+		l.must(command.HoldRelease{
+			Name: "job", Hold: command.HoldRef{Token: command.Token(token)}, By: call.Acquire.By,
+		})
+	}
+}
+
 func TestMarkEndsOnlyWaitsForItsRun(t *testing.T) {
 	l := jobLog(t, versions.Jobs)
 	done := l.startRun(l.jobWait(tickRun("1")))

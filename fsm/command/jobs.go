@@ -77,7 +77,8 @@ func (r JobRun) Check(job string) *Reply {
 // DONE and OOM. A wait ends with DONE as soon as its run is marked.
 //
 // If the owner or the request number already has a plain hold or wait, it becomes the job's. A hold
-// is never ended that way: if the run is done, the error has the detail "cancel".
+// is never ended that way: if the run is done, the error has the details "cancel" and "waiter". A
+// repeat that shows a granted call to have begun earlier is checked again, with the same error.
 type JobAcquire struct {
 	// Acquire is exclusive, has one name, is not reentrant and has no minimum time.
 	Acquire HoldAcquire `inspect:"acquire"`
