@@ -204,7 +204,7 @@ test('the owner of a key is explained in lines', async () => {
     await page.getByRole('textbox', { name: 'Key' }).fill('customer:7');
     await page.getByRole('button', { name: 'Look up' }).click();
     await page.locator('.result p').nth(1).waitFor();
-    assert.doesNotMatch(await page.locator('.result').innerText(), /␊/);
+    assert.doesNotMatch(await page.locator('.result').first().innerText(), /␊/);
   });
 });
 
