@@ -24,6 +24,7 @@ const (
 	minWaitMs      = 10_000
 	maxWaitMs      = 180_000
 	waitMemoryMs   = 300_000 // for how long the wait applies after the last early failure
+	inheritanceMs  = 60_000  // see mayHaveInherited
 	lostListed     = 10
 )
 
@@ -147,6 +148,7 @@ func (p *pool) noteFailure(
 			trust.partitionsBlamedUntil = s.now.Add(waitMemoryMs)
 		}
 	case deaths > 1 && s.now < trust.partitionsBlamedUntil:
+	case trust.mayHaveInherited(began, s.now, deaths):
 	case early:
 		// The time until now includes the session's expiry, so a dead worker does not outlast the wait.
 		repeated = trust.waitMs != 0
@@ -156,6 +158,17 @@ func (p *pool) noteFailure(
 	trust.lastRan = max(trust.lastRan, lastRan)
 	p.setTrust(trust)
 	return repeated
+}
+
+// mayHaveInherited reports whether a dead worker may have taken over the partition that killed a
+// long-running worker, and each lost worker since. A wait would then only give the next victim a
+// larger share. Such a partition almost always reaches a second worker within inheritanceMs.
+func (r trustRecord) mayHaveInherited(began, now command.Instant, deaths uint32) bool {
+	since := slices.IndexFunc(r.lost, func(w lostWorker) bool {
+		return w.lifetimeMs >= earlyFailureMs
+	})
+	return since >= 0 && deaths > uint32(since) && began < r.lost[0].at &&
+		now < r.lost[since].at.Add(inheritanceMs)
 }
 
 // noteEnds records why the sessions of workers have ended, while they still own their partitions.

@@ -183,11 +183,50 @@ func TestBadPartitionIsBlamed(t *testing.T) {
 					f.percent(0, minute), f.percent(2*minute, 10*minute), f.percent(10*minute, 20*minute),
 				}
 			})
-			// In the first minute, one restarted worker may be taken for a crash loop. In the end, one
-			// share is unserved for a TTL in every five minutes, if the partition can be told from others.
-			if got.firstMinute > old.firstMinute*1.2+0.5 || got.fromThird > old.fromThird+0.5 ||
+			limit := old.firstMinute + 0.5
+			if template.grace > 0 { // Only the end of one grace tells the partition from a crash loop.
+				limit = old.firstMinute*1.2 + 0.5
+			}
+			// In the end, one share is unserved for a TTL in every five minutes, if the partition can be
+			// told from others.
+			if got.firstMinute > limit || got.fromThird > old.fromThird+0.5 ||
 				workers > 3 && got.fromTenth > 1 {
 				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
+			}
+		}
+	}
+}
+
+// A wait would leave a pool of two to its last worker, which the partition then kills.
+func TestBadPartitionStartsNoWait(t *testing.T) {
+	t.Parallel()
+	for _, workers := range []int{2, 4} {
+		for _, poison := range moreIfFull([]int{7, 44}, 81, 118, 155, 192) {
+			f := newFleet(t, NewestVersion, workers, unit{newIDs: true})
+			f.poison = poison
+			took := f.until(2*minute, func() bool { return f.w.log.m.state.trustOf("p").waitMs != 0 })
+			if took < 2*minute {
+				t.Errorf("%d workers, partition %d: a wait began after %d ms", workers, poison, took)
+			}
+		}
+	}
+}
+
+func TestLongRunningWorkerBeginsCrashLoop(t *testing.T) {
+	t.Parallel()
+	for _, workers := range []int{2, 5} {
+		for _, seconds := range moreIfFull([]int64{3, 20}, 1, 8, 60) {
+			for _, newIDs := range []bool{false, true} {
+				f := newFleet(t, NewestVersion, workers, unit{newIDs: newIDs})
+				f.units[0].lifetime = seconds * second
+				took := f.until(3*minute, func() bool { return f.w.log.m.state.trustOf("p").waitMs != 0 })
+				f.run(4*minute - took)
+				name := fmt.Sprintf("%d workers, %d s, new IDs: %t", workers, seconds, newIDs)
+				t.Logf("%s: the wait began after %d ms; %.1f percent were unserved in the third minute",
+					name, took, f.percent(2*minute, 3*minute))
+				if got := f.percent(3*minute, 4*minute); got > 0 || len(f.delayed) > 0 {
+					t.Errorf("%s: %.1f percent were unserved, and %v delayed", name, got, f.delayed)
+				}
 			}
 		}
 	}
