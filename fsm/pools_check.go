@@ -8,7 +8,9 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// checkPartition answers a check of the fence POOL/NUMBER. ok is false if no such partition exists.
+// checkPartition answers a check of the fence POOL/NUMBER. ok is false if no such partition exists,
+// or if the token is newer than its last grant.
+//
 // Locks and pools have separate names, so if a lock with the token lockToken has that name too,
 // only the partition's current token is answered here.
 func (v *view) checkPartition(
@@ -30,6 +32,9 @@ func (v *view) checkPartition(
 	var mode string
 	var remaining int64
 	part := v.s.partOf(pool, int(partition))
+	if one.Hold.Token > part.token { // not the partition's; it may be that of a released lock
+		return command.Reply{}, false
+	}
 	if w, owned := v.s.workers.Get(workerKey{pool, part.owner}); owned && v.s.alive(w.session) {
 		session, _ := v.s.sessions.Get(w.session)
 		v.passed(session.deadline)

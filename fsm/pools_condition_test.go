@@ -253,9 +253,12 @@ func TestCheckAcceptsCurrentTokenOfPartition(t *testing.T) {
 	got = append(got, state(f, "p/17", first))
 	f.run(5 * second)
 	got = append(got, state(f, "p/17", first), state(f, "p/17", f.last[17].token))
-	want := "[ended current unknown ended ended ended current current ended stale current]"
+	want := "[ended current ended ended ended ended current current ended stale current]"
 	if fmt.Sprint(got) != want {
 		t.Errorf("got %v", got)
+	}
+	if got := state(f, "p/17", first+1<<30); got != "unknown" {
+		t.Errorf("a token that was never issued is %s", got)
 	}
 }
 
