@@ -37,7 +37,7 @@ func (w *Worker) checkOnce() {
 	case <-ctx.Done():
 		w.setHealth(errCheckTimeout)
 		select {
-		case <-result:
+		case <-result: //nolint:errcheck // a late result does not count
 		case <-w.ctx.Done():
 		}
 	}

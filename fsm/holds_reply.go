@@ -111,7 +111,8 @@ func (s *reader) heldByOthers(key nameKey) (reply command.Reply, reserved string
 	}
 	d.Number("remaining_ms", remaining).Number("queued", int64(record.queued)).Number("holders", int64(lock.live)).Number("limit", int64(lock.limit)).
 		Number("used", int64(lock.used)).Number("now_ms", int64(s.now))
-	return command.Errorf(command.CodeHeld, "%s; %d waiting", sentence, record.queued).With(d), reserved
+	held := command.Errorf(command.CodeHeld, "%s; %d waiting", sentence, record.queued)
+	return held.With(d), reserved
 }
 
 // reservedBecause is why a name that nobody holds is not to be had.

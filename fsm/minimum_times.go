@@ -114,7 +114,7 @@ func (s *reader) firstDeadline() (deadlineKey, bool) {
 	return minimum, true
 }
 
-// minimumsEndedBy returns how many rows of minimumEnds are due at an instant of the cluster's clock.
+// minimumsEndedBy returns how many rows of minimumEnds are due at an instant of cluster time.
 func (s *reader) minimumsEndedBy(at command.Instant) int {
 	if s.minimumEnds.Len() == 0 {
 		return 0

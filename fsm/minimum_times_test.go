@@ -96,7 +96,9 @@ func TestOutageEndsReservationsWithoutVisitingThem(t *testing.T) {
 				Names: []string{fmt.Sprint("job", i)}, TTLMilliseconds: 1000, AtLeast: 60_000,
 			}
 		})
-		for l.now += 1000; l.must(command.Expire{})[0].Integer > 0; {
+		l.now += 1000
+		for more := true; more; {
+			more = l.must(command.Expire{})[0].Integer > 0
 		}
 		l.outage(59_000)
 		efforts = append(efforts, l.m.state.meter.measured)

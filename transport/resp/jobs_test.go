@@ -387,11 +387,16 @@ func TestRunsShareLogEntries(t *testing.T) {
 				acquires += request(calls[i].acquire(""))
 			}
 			before := c.Node(0).Status().AppliedIndex
-			go g.send(acquires)
+			send := func(requests string) {
+				if _, err := g.conn.Write([]byte(requests)); err != nil {
+					t.Error(err)
+				}
+			}
+			go send(acquires)
 			for _, call := range calls {
 				marks += request(call.done(g.next()))
 			}
-			go g.send(marks)
+			go send(marks)
 			for range runs {
 				g.wantNext("+OK")
 			}

@@ -13,7 +13,7 @@ import (
 // carries all time that the clock has dropped up to its stamp. A new term adds the time since the
 // last entry, which outageBefore estimates.
 
-// outageBefore returns the milliseconds between the last entry of the state and a monotonic reading.
+// outageBefore returns the milliseconds between the state's last entry and a monotonic reading.
 // If this process has not seen that entry arrive, only wall clocks can tell. They may have jumped,
 // so the result is then limited by each voter that has seen an entry arrive.
 func outageBefore(
