@@ -206,7 +206,6 @@ func (s *stage) told() map[string]string {
 func TestHowSoonAKilledWorkerIsReplaced(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	survivor := s.join("survivor", client.SessionOptions{TTL: ttl}, nil, nil)
 	key, other := localcluster.GossipKey(), []byte(strings.Repeat("x", 32))
 	took := map[string]time.Duration{}
 	for _, c := range []struct {
@@ -214,6 +213,7 @@ func TestHowSoonAKilledWorkerIsReplaced(t *testing.T) {
 		key   []byte
 		early time.Duration
 	}{{"agreed", key, early}, {"did not agree", key, 0}, {"agreed, not heard", other, early}} {
+		survivor := s.join("survivor", client.SessionOptions{TTL: ttl}, nil, nil)
 		victim := s.start("victim", c.key, c.early)
 		s.until("the victim has its part", func() bool { return len(survivor.Owned()) == partitions/2 })
 		time.Sleep(2 * time.Second) // as workers live on
@@ -230,6 +230,10 @@ func TestHowSoonAKilledWorkerIsReplaced(t *testing.T) {
 		victim.Kill()
 		took[c.what] = s.until("the survivor has everything", func() bool { return len(survivor.Owned()) == partitions })
 		t.Logf("a killed worker that %s is replaced after %v; TTL %v, EarlyEnd %v", c.what, took[c.what].Round(10*time.Millisecond), ttl, c.early)
+		// After an early death, new workers must wait for a share. A leave ends that rule.
+		if err := survivor.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if took["agreed"] < early*2/3-100*time.Millisecond || took["agreed"] > early+2*time.Second {
 		t.Errorf("with EarlyEnd %v it took %v", early, took["agreed"])
