@@ -8,11 +8,13 @@ import java.util.concurrent.CompletableFuture;
 
 /** A fenced outbox relay: Relay ID. Each partition's messages are published once, and in order. */
 final class Relay {
-  private static final String PUBLISH = """
+  private static final String PUBLISH =
+      """
       WITH sent AS (
         DELETE FROM outbox WHERE id IN (SELECT id FROM outbox WHERE part = ? ORDER BY id LIMIT 100)
         RETURNING id, payload)
-      INSERT INTO published (id, payload, token) SELECT id, payload, ? FROM sent ORDER BY id""";
+      INSERT INTO published (id, payload, token) SELECT id, payload, ? FROM sent ORDER BY id
+      """;
   private static final HikariDataSource DATABASE = new HikariDataSource();
 
   private static void relay(Partition part) throws InterruptedException, SQLException {
@@ -45,7 +47,8 @@ final class Relay {
   }
 
   private static boolean isHealthy() throws SQLException {
-    try (var db = DATABASE.getConnection(); var statement = db.createStatement()) {
+    try (var db = DATABASE.getConnection();
+        var statement = db.createStatement()) {
       return statement.execute("SELECT 1");
     }
   }
