@@ -36,6 +36,14 @@ func (c checkedContext) Done() <-chan struct{} {
 // checked returns ctx, which ends with the session or with one of its holds, as users get it.
 func (s *Session) checked(ctx context.Context) context.Context { return checkedContext{ctx, s} }
 
+// unchecked returns ctx without the check of its deadline, and so without reads of the clock.
+func unchecked(ctx context.Context) context.Context {
+	if checked, ok := ctx.(checkedContext); ok {
+		return checked.Context
+	}
+	return ctx
+}
+
 // checkIfDue does the work of the session's timer if that is late. Otherwise it takes no mutex.
 func (s *Session) checkIfDue() {
 	if s.client.clock.now() >= time.Duration(s.timerDue.Load()) {
@@ -59,7 +67,8 @@ type workLink struct {
 // stop ends it and frees its resources.
 func newWorkContext(caller, lock context.Context) (work context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(caller)
-	unlink := context.AfterFunc(lock, func() { cancel(context.Cause(lock)) })
+	// Linking and unlinking ask lock three times. The work's own questions check the deadline.
+	unlink := context.AfterFunc(unchecked(lock), func() { cancel(context.Cause(lock)) })
 	return checkedContext{ctx, &workLink{caller, lock, cancel}}, func() {
 		unlink()
 		cancel(nil)

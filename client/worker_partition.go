@@ -51,8 +51,11 @@ func Moving(ctx context.Context) <-chan struct{} {
 	return nil
 }
 
-// serves reports whether work may begin.
-func (h *heldPartition) serves() bool { return h.phase == phaseServing && h.ctx.Err() == nil }
+// serves reports whether work may begin, if the caller has checked the deadline of the session. It
+// does not read the clock itself.
+func (h *heldPartition) serves() bool {
+	return h.phase == phaseServing && unchecked(h.ctx).Err() == nil
+}
 
 // act carries out the decisions of the state. It is called with mu held.
 func (w *Worker) act(actions []membership.Action) {

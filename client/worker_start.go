@@ -41,6 +41,9 @@ const workerStartTimeout = 10 * time.Second
 // enterWhenAssigned is like enter, but waits while the worker is starting and may still get the
 // partition. Join returns before the cluster has assigned any partitions.
 func (w *Worker) enterWhenAssigned(ctx context.Context, partition int) (*heldPartition, error) {
+	if h, err := w.enter(partition); err == nil || time.Since(w.joined) >= workerStartTimeout {
+		return h, err
+	}
 	for {
 		left := workerStartTimeout - time.Since(w.joined)
 		if left <= 0 {
