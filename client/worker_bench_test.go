@@ -30,6 +30,10 @@ func BenchmarkWorkerDo(b *testing.B) {
 	for name, work := range map[string]func(context.Context, uint64) error{
 		"empty": func(context.Context, uint64) error { return nil },
 		"asks":  func(ctx context.Context, _ uint64) error { return ctx.Err() },
+		"waits": func(ctx context.Context, _ uint64) error {
+			_ = ctx.Done()
+			return nil
+		},
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
