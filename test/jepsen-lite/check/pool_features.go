@@ -91,8 +91,7 @@ func (f poolFeatures) annotate(result Result) Result {
 		f.rebalances, f.reports)
 	add(f.harmed > 0, f.commandGrants,
 		"%d ownerships were those of commands, which were ended %d times", f.commandGrants, f.harmed)
-	// A wait is not required, because every worker that leaves ends it.
-	add(f.bad, min(f.unhealthy, f.parked, f.lateSyncs),
+	add(f.bad, min(f.unhealthy, f.waiting, f.parked, f.lateSyncs),
 		"a worker was unhealthy %d times and waiting %d times, %d requests met a parked partition, "+
 			"and %d late copies of POOL.SYNC were answered", f.unhealthy, f.waiting, f.parked, f.lateSyncs)
 	return result

@@ -21,7 +21,7 @@ import (
 // The operations of a worker pool in a history. Key is a partition, Holder a worker's id.
 const (
 	OpJoin     = "join"
-	OpPart     = "part"     // ends a membership; Value says how: leave, close or restart
+	OpPart     = "part"     // ends a membership; Value says how: leave, close, restart or abort
 	OpWrite    = "write"    // to what a partition protects, under its token. Sent is an instant at which the worker owned it, by its own session, 0 if its clock was outside of what is promised; fail: the token was refused
 	OpAssigned = "assigned" // a note: the worker is told that it owns a partition
 	OpRevoked  = "revoked"  // a note: it stops. Until is the last instant at which it was sure that it owned it, by its own session; 0 if it never looked
@@ -62,7 +62,8 @@ type PoolPlan struct {
 	BalanceLoad bool `json:"balance_load,omitempty"`
 	// Commands adds a worker under "coordd pool work" to each client process.
 	Commands bool `json:"commands,omitempty"`
-	// BadWorkers adds an unhealthy worker, a parked partition and late copies of POOL.SYNC.
+	// BadWorkers adds an unhealthy and a crashing worker, a parked partition and late copies of
+	// POOL.SYNC.
 	BadWorkers bool `json:"bad_workers,omitempty"`
 }
 
@@ -93,6 +94,8 @@ func poolActor(ctx context.Context, a *Actor) {
 		if a.Pool.BadWorkers {
 			parker := NewActor(a.Surroundings, a.workload, -2)
 			worker := NewActor(a.Surroundings, a.workload, -3)
+			crasher := NewActor(a.Surroundings, a.workload, -4)
+			commands.Go(func() { crasher.workAs(ctx, crashingWorker, 0) })
 			commands.Go(func() { parker.parkInCycles(ctx) })
 			commands.Go(func() { worker.workAs(ctx, unhealthyWorker, 0) })
 		}
@@ -148,12 +151,21 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 			a.rest(ctx, 100*time.Millisecond)
 			continue
 		}
-		if id == unhealthyWorker {
+		how := []string{"leave", "close", "restart"}[a.Random.IntN(3)]
+		switch id {
+		case unhealthyWorker:
 			m.failAndRecover(ctx)
-		} else {
+		case crashingWorker:
+			if !m.outlastWait(ctx) {
+				how = "abort"
+			}
+		default:
 			m.workFor(ctx, a.span(membershipSpan*time.Duration(max(1, a.Pool.Count()/movedAtOnce))))
 		}
-		m.part(ctx)
+		if calm := a.calmLeft(); calm > 0 && how != "abort" && m.worker.Err() == nil {
+			m.workFor(ctx, calm)
+		}
+		m.part(ctx, how)
 		m.stopServing()
 		a.rest(ctx, 200*time.Millisecond)
 	}
@@ -170,6 +182,7 @@ type membership struct {
 
 	joined  chan struct{} // closed when worker is set
 	failing atomic.Bool   // the health check fails
+	status  string        // the last one that noteStatus has recorded
 
 	serving  sync.Mutex // one request after the other
 	requests *history.Recorder
@@ -441,9 +454,8 @@ func (m *membership) tell(note history.Event) {
 }
 
 // part ends the membership: partition by partition, at once, or for a restart, over which the place is kept.
-func (m *membership) part(ctx context.Context) {
+func (m *membership) part(ctx context.Context, how string) {
 	a := m.actor
-	how := []string{"leave", "close", "restart"}[a.Random.IntN(3)]
 	if ctx.Err() != nil {
 		how = "close"
 	}
@@ -456,6 +468,8 @@ func (m *membership) part(ctx context.Context) {
 		err = m.worker.Leave(limit)
 	case "restart":
 		err = m.worker.Restart(limit, a.TTL)
+	case "abort":
+		err = m.worker.Abort(limit)
 	default:
 		err = m.worker.Close(limit)
 	}

@@ -25,6 +25,14 @@ const (
 	// unhealthySpan includes the check's interval and the ten seconds that the cluster tolerates.
 	unhealthySpan = 14 * time.Second
 
+	// crashingWorker is an ID that all processes want, so that its crashes follow each other.
+	crashingWorker = "pool/crashing"
+	// crashPoll is shorter than the debounce, so that the worker can crash before it has a share.
+	crashPoll = poolDebounce / 10
+
+	// No worker leaves from calmBegin to calmEnd of every calmCycle, because that drops the wait.
+	calmCycle, calmBegin, calmEnd = 30 * time.Second, 10 * time.Second, 20 * time.Second
+
 	// badDrain is short, so that a paused command is stopped.
 	badDrain = 2 * time.Second
 
@@ -35,6 +43,15 @@ const (
 
 // poolOperator returns the client for commands that do not come from a worker.
 func (a *Actor) poolOperator() *client.Client { return cmp.Or(a.Operator, a.Cluster) }
+
+// calmLeft returns for how long workers must still stay. All processes agree on these times.
+func (a *Actor) calmLeft() time.Duration {
+	at := time.Duration(history.Now()-a.Start) % calmCycle
+	if !a.Pool.BadWorkers || at < calmBegin || at >= calmEnd {
+		return 0
+	}
+	return calmEnd - at
+}
 
 // healthy is the health check of a worker.
 func (m *membership) healthy(context.Context) error {
@@ -47,7 +64,6 @@ func (m *membership) healthy(context.Context) error {
 // failAndRecover lets the worker's check fail until the cluster has reacted, and then succeed. It
 // records each status of the worker, which keeps writing to what it owns.
 func (m *membership) failAndRecover(ctx context.Context) {
-	last := ""
 	for i, span := range []time.Duration{time.Second, unhealthySpan, 4 * time.Second} {
 		m.failing.Store(i == 1)
 		for end := time.Now().Add(span); time.Now().Before(end); {
@@ -55,12 +71,39 @@ func (m *membership) failAndRecover(ctx context.Context) {
 				return
 			}
 			m.workFor(ctx, badPoll)
-			answer, err := m.sync(m.worker.Credentials())
-			if status := wire.FieldsOf(answer).Text("status"); err == nil && status != last {
-				last = status
-				m.tell(history.Event{Op: OpStatus, Key: PoolName, Value: status})
-			}
+			m.noteStatus()
 		}
+	}
+}
+
+// outlastWait reports whether the cluster has made the worker wait for its share. If so, it returns
+// when the worker has worked for a while after that wait. Otherwise it returns once the worker has
+// started, and the caller lets it crash.
+//
+// A fault can drop the wait, so the crashes go on until a successor is seen waiting.
+func (m *membership) outlastWait(ctx context.Context) bool {
+	pollWhile := func(status string, interval time.Duration) {
+		for m.status == status && ctx.Err() == nil && m.worker.Err() == nil {
+			m.workFor(ctx, interval)
+			m.noteStatus()
+		}
+	}
+	m.noteStatus()
+	pollWhile("starting", crashPoll)
+	if m.status != "waiting" {
+		return false
+	}
+	pollWhile("waiting", badPoll)
+	m.workFor(ctx, membershipSpan+m.actor.span(membershipSpan))
+	return true
+}
+
+// noteStatus asks for the worker's status, and records it if it has changed.
+func (m *membership) noteStatus() {
+	answer, err := m.sync(m.worker.Credentials())
+	if status := wire.FieldsOf(answer).Text("status"); err == nil && status != m.status {
+		m.status = status
+		m.tell(history.Event{Op: OpStatus, Key: PoolName, Value: status})
 	}
 }
 

@@ -80,11 +80,8 @@ func (a *Actor) runCommand(ctx context.Context, id string) error {
 	}()
 	select {
 	case processes := <-started:
-		select {
-		case <-time.After(a.span(2 * membershipSpan)):
+		if runsFor(ctx, a.span(2*membershipSpan), gone) && runsFor(ctx, a.calmLeft(), gone) {
 			a.harm(ctx, id, front.Process.Pid, processes, gone)
-		case <-ctx.Done():
-		case <-gone:
 		}
 	case <-ctx.Done():
 	case <-gone: // the cluster was unreachable
@@ -97,6 +94,17 @@ func (a *Actor) runCommand(ctx context.Context, id string) error {
 	}
 	_ = front.Wait() // any exit code is expected
 	return nil
+}
+
+// runsFor waits for span, and reports whether the command and the actor are still running then.
+func runsFor(ctx context.Context, span time.Duration, gone <-chan struct{}) bool {
+	select {
+	case <-time.After(span):
+		return true
+	case <-ctx.Done():
+	case <-gone:
+	}
+	return false
 }
 
 // relay copies the command's events to the history, and coordd's messages to the log.
