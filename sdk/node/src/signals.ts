@@ -7,11 +7,10 @@ const listeners = new WeakMap<AbortSignal, Set<(reason: unknown) => void>>();
 export function onAbort(signal: AbortSignal | undefined, listener: (reason: unknown) => void) {
   if (signal?.aborted) listener(signal.reason);
   if (!signal || signal.aborted) return () => false;
-  const all = listeners.get(signal) ?? new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
+  const all = listeners.getOrInsertComputed(signal, () => {
     signal.addEventListener("abort", () => all.forEach((each) => each(signal.reason)));
-  }
+    return new Set();
+  });
   all.add(listener);
   return () => all.delete(listener);
 }

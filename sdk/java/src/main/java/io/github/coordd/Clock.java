@@ -75,7 +75,7 @@ final class Clock {
       file.seek(0);
       String text = new String(line, 0, Math.max(0, file.read(line)), StandardCharsets.US_ASCII);
       return Math.round(Double.parseDouble(text.split(" ")[0]) * 1000);
-    } catch (IOException | NumberFormatException e) {
+    } catch (IOException | NumberFormatException _) {
       return 0;
     }
   }

@@ -43,7 +43,7 @@ final class Events {
         }
       });
       Exit.delayFor(delivered);
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       if (!hasDropped) {
         log.warn("the hook of the Locker is too slow, so events are dropped");
       }

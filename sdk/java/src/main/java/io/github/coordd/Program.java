@@ -24,7 +24,7 @@ final class Program {
     try { // getLocalHost waits for a resolver, and fails if that does not know the name.
       return Files.exists(kernel) ? Files.readAllLines(kernel).getFirst()
           : InetAddress.getLocalHost().getHostName();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "unknown";
     }
   }

@@ -71,7 +71,7 @@ final class Resp {
         throw new NodeError.Refused("a reply has more than " + MAX_BYTES + " bytes");
       }
       return message;
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException _) {
       throw new NodeError.Refused("this is not the Redis port of coordd");
     }
   }
