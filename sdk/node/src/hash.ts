@@ -45,6 +45,12 @@ export function xxhash64(bytes: Uint8Array): bigint {
 
 /** Returns the partition of a key, as docs/protocol/pools.md defines it. */
 export function partitionOf(key: string | Uint8Array, partitions: number): number {
+  // Buffer.from would turn it into U+FFFD, and no other client could name that key.
+  if (typeof key === "string" && !key.isWellFormed()) {
+    throw new TypeError(
+      "the key has a lone surrogate, which UTF-8 cannot encode; repair it, or pass bytes",
+    );
+  }
   const hash = xxhash64(typeof key === "string" ? Buffer.from(key) : key);
   return Number((hash * BigInt(partitions)) >> 64n);
 }

@@ -101,6 +101,10 @@ export interface Pool {
    */
   owner(key: string | Uint8Array, options?: OwnerOptions): Promise<Route>;
 
-  /** Returns the partition of a key, as all clients compute it. Text counts as its UTF-8 bytes. */
+  /**
+   * Returns the partition of a key, as all clients compute it. Text counts as its UTF-8 bytes.
+   *
+   * @throws `TypeError` if the key has a lone surrogate, as in every method with a key.
+   */
   partition(key: string | Uint8Array): number;
 }

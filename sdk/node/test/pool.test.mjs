@@ -38,6 +38,18 @@ test("the hash has the values of the protocol's page", () => {
   assert.throws(() => pool.partition(17), TypeError);
 });
 
+test("a key with a lone surrogate is refused", async () => {
+  const pool = new FakeLocker().pool("p", { partitions: 65_536 });
+  const pair = "\u{1f600}";
+  assert.equal(pool.partition(pair), pool.partition(Buffer.from(pair)));
+  const refusal = { name: "TypeError", message: /lone surrogate/ };
+  for (const key of [`a${pair[0]}`, `${pair[1]}a`]) {
+    assert.throws(() => pool.partition(key), refusal);
+    await assert.rejects(pool.serve(key, assert.fail), refusal);
+    await assert.rejects(pool.owner(key), refusal);
+  }
+});
+
 test("the controls of a fake have taken effect when they return", async (t) => {
   const { locker, pool } = start(t);
   assert.equal(locker.pool("p", { partitions: 1 }), pool);

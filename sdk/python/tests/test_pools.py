@@ -70,11 +70,19 @@ def test_hash(key: bytes, digest: int) -> None:
     assert xxhash64(key) == xxhash64(bytearray(key)) == digest
 
 
-@pytest.mark.parametrize("key", [1, None, ["a"], "\ud800"])
+@pytest.mark.parametrize("key", [1, None, ["a"]])
 def test_invalid_key(key: str) -> None:
     pool = FakeLocker().pool("p", partitions=8)
     for call in pool.partition, pool.serve, pool.owner:
-        with pytest.raises((TypeError, ValueError)):
+        with pytest.raises(TypeError):
+            call(key)
+
+
+@pytest.mark.parametrize("key", ["a\ud83d", "\ude00a"])
+def test_key_with_lone_surrogate(key: str) -> None:
+    pool = FakeLocker().pool("p", partitions=8)
+    for call in pool.partition, pool.serve, pool.owner:
+        with pytest.raises(ValueError, match="lone surrogate"):
             call(key)
 
 

@@ -14,7 +14,12 @@ type Key = str | bytes | bytearray
 
 def partition_of(key: Key, partitions: int) -> int:
     if isinstance(key, str):
-        key = key.encode()
+        try:
+            key = key.encode()
+        except UnicodeEncodeError:
+            raise ValueError(
+                "the key has a lone surrogate, which UTF-8 cannot encode; repair it, or pass bytes"
+            ) from None
     elif not isinstance(key, (bytes, bytearray)):
         raise TypeError("a key must be a str or bytes")
     return xxhash64(key) * partitions >> 64

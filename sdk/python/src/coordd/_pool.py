@@ -42,7 +42,7 @@ class BasePool:
     def partition(self, key: Key) -> int:
         """Returns the partition of a key, as all clients compute it. It sends no request.
 
-        A str counts as its UTF-8 bytes.
+        A str counts as its UTF-8 bytes. One with a lone surrogate raises ValueError.
         """
         return partition_of(key, self._partitions)
 

@@ -1,5 +1,7 @@
 package io.github.coordd;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -17,6 +19,15 @@ final class Hash {
       MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
 
   private Hash() {}
+
+  /** Refuses what getBytes would turn into "?", because no other client could name that key. */
+  static byte[] utf8(String key) {
+    if (key.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
+      throw new IllegalArgumentException(
+          "the key has a lone surrogate, which UTF-8 cannot encode; repair it, or pass bytes");
+    }
+    return key.getBytes(UTF_8);
+  }
 
   static int partition(byte[] key, int partitions) {
     return (int) Math.unsignedMultiplyHigh(xxh64(key), partitions);

@@ -1,7 +1,5 @@
 package io.github.coordd;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.time.Duration;
 import java.util.Objects;
 
@@ -75,7 +73,7 @@ public final class Pool {
    * @throws InterruptedException if the thread is interrupted while a refusal reads the owner
    */
   public Partition serve(String key) throws InterruptedException {
-    return serve(key.getBytes(UTF_8));
+    return serve(Hash.utf8(key));
   }
 
   /**
@@ -114,7 +112,7 @@ public final class Pool {
    * @throws LockerClosedException if the {@code Locker} is closed
    */
   public Route owner(String key) throws InterruptedException {
-    return owner(key.getBytes(UTF_8));
+    return owner(Hash.utf8(key));
   }
 
   /**
@@ -139,7 +137,7 @@ public final class Pool {
    * @throws InterruptedException if the thread is interrupted
    */
   public Route owner(String key, Route newerThan, Duration wait) throws InterruptedException {
-    return owner(key.getBytes(UTF_8), newerThan, wait);
+    return owner(Hash.utf8(key), newerThan, wait);
   }
 
   /**
@@ -161,9 +159,10 @@ public final class Pool {
    *
    * @param key the key, which is hashed as UTF-8
    * @return a number from 0 that is below the number of partitions
+   * @throws IllegalArgumentException if the key has a lone surrogate, as in every method with a key
    */
   public int partition(String key) {
-    return partition(key.getBytes(UTF_8));
+    return partition(Hash.utf8(key));
   }
 
   /**

@@ -51,6 +51,19 @@ class PoolTest {
   }
 
   @Test
+  void keyWithLoneSurrogateIsRefused() {
+    Pool large = locker.pool("large", 65_536);
+    String pair = Character.toString(0x1F600);
+    assertEquals(large.partition(pair.getBytes(UTF_8)), large.partition(pair));
+    for (String key : List.of("a" + pair.charAt(0), pair.charAt(1) + "a")) {
+      assertThrows(IllegalArgumentException.class, () -> large.partition(key));
+      assertThrows(IllegalArgumentException.class, () -> large.serve(key));
+      assertThrows(IllegalArgumentException.class, () -> large.owner(key));
+      assertThrows(IllegalArgumentException.class, () -> large.owner(key, null, ZERO));
+    }
+  }
+
+  @Test
   void controlsHaveTakenEffectWhenTheyReturn() throws Exception {
     locker.assign("p", 0);
     run(pool, OPTIONS, started::add);
