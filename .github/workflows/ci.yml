@@ -84,6 +84,8 @@ jobs:
         with:
           go-version-file: go.mod
       - run: go test ./...
+        env:
+          COORDD_TEST_ALL_CASES: "1" # no other job runs the sampled cases on macOS
 
   # This is not a step of .ci/run, because it needs the online database of vulnerabilities.
   govulncheck:
