@@ -22,8 +22,12 @@ var Command = options.Command{
 	Usage: []string{
 		"[ls] [flags]", "show POOL [--table] [--worker ID] [--wide] [flags]",
 		"explain POOL KEY [flags]",
-		"create POOL [--partitions N] [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]", "alter POOL [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
-		"drain POOL WORKER --reason TEXT [--timeout D] [flags]", "evict POOL WORKER --reason TEXT [--now] [flags]", "pin POOL PARTITION WORKER|--off [flags]", "delete POOL [--incarnation ID] [flags]",
+		"create POOL [--partitions N] [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
+		"alter POOL [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
+		"drain POOL WORKER --reason TEXT [--timeout D] [flags]",
+		"evict POOL WORKER --reason TEXT [--now] [flags]",
+		"pin POOL PARTITION WORKER|--off [flags]",
+		"delete POOL [--incarnation ID] [flags]",
 		"park POOL PARTITION --reason TEXT [flags]", "resume POOL PARTITION [flags]",
 		"work POOL [flags] -- COMMAND [ARGUMENT…]",
 	},
@@ -57,7 +61,10 @@ give it about 120 seconds: terminationGracePeriodSeconds in Kubernetes, TimeoutS
 			Says: "warm up before a move, and balance by load"},
 		{Line: "coordd pool show orders", Says: "each worker's share, and which partitions are moving"},
 		{Line: "coordd pool explain orders customer-4711", Says: "which worker serves a key, and why"},
-		{Line: "coordd pool drain orders worker-3 --reason 'kernel update'", Says: "empty a worker before it is stopped"},
+		{
+			Line: "coordd pool drain orders worker-3 --reason 'kernel update'",
+			Says: "empty a worker before it is stopped",
+		},
 		{Line: "coordd pool evict orders worker-3 --reason 'host is down' --now",
 			Says: "do not wait for a worker that is unreachable"},
 		{Line: "coordd pool pin orders 17 worker-1", Says: "put a hot partition on a machine of its own"},
@@ -97,10 +104,14 @@ type poolSettings struct {
 }
 
 func (s *poolSettings) declare(set *options.Set) {
-	s.partitions = options.Number{Value: command.DefaultPartitions, AtLeast: 1, AtMost: command.MaxPoolPartitions}
+	s.partitions = options.Number{
+		Value: command.DefaultPartitions, AtLeast: 1, AtMost: command.MaxPoolPartitions,
+	}
 	s.zones = options.Choice{Of: command.PoolZoneRules}
 	s.debounce = options.Duration{AtMost: command.MaxDebounce * time.Millisecond}
-	s.drain = options.Duration{AtLeast: command.MinDrain * time.Millisecond, AtMost: command.MaxDrain * time.Millisecond}
+	s.drain = options.Duration{
+		AtLeast: command.MinDrain * time.Millisecond, AtMost: command.MaxDrain * time.Millisecond,
+	}
 	s.moves = options.Number{AtMost: command.MaxPoolPartitions}
 	set.Var(&s.partitions, "partitions",
 		"create: number of partitions, which cannot be changed later; choose at least 20 per worker")
@@ -143,7 +154,8 @@ func Run(ctx context.Context, env *cli.Env, arguments []string) error {
 	r.reason = options.Text{Placeholder: "TEXT"}
 	r.timeout = options.Duration{Value: time.Minute, AtLeast: time.Second, AtMost: time.Hour}
 	r.Var(&r.reason, "reason", "drain, evict, park: required; recorded in the log")
-	r.Var(&r.timeout, "timeout", "drain: how long to wait until the worker has left; the hand-over goes on after that")
+	r.Var(&r.timeout, "timeout",
+		"drain: how long to wait until the worker has left; the hand-over goes on after that")
 	r.Var(&r.incarnation, "incarnation",
 		"delete: only if the pool still has this ID, which coordd pool show prints; a pool that is "+
 			"deleted and created again gets a new one")
@@ -183,15 +195,21 @@ func (r *poolRequest) actions() map[string]poolAction {
 			operands: []string{"POOL"}, flags: []string{"table", "worker", "wide"}, do: r.showPool,
 		},
 		"explain": {operands: []string{"POOL", "KEY"}, do: r.explain},
-		"create":  {operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.create},
-		"alter":   {operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.alter},
-		"drain":   {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "timeout"}, do: r.drain},
-		"evict":   {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "now"}, do: r.evict},
-		"pin":     {operands: []string{"POOL", "PARTITION", "WORKER"}, flags: []string{"off"}, do: r.pin},
-		"park":    {operands: []string{"POOL", "PARTITION"}, flags: []string{"reason"}, do: r.park},
-		"resume":  {operands: []string{"POOL", "PARTITION"}, do: r.resume},
-		"delete":  {operands: []string{"POOL"}, flags: []string{"incarnation"}, do: r.delete},
-		"work":    {operands: []string{"POOL"}}, // for completion; runPoolWork runs it
+		"create": {
+			operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.create,
+		},
+		"alter": {
+			operands: []string{"POOL"}, flags: append([]string{"partitions"}, changeable...), do: r.alter,
+		},
+		"drain": {
+			operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "timeout"}, do: r.drain,
+		},
+		"evict":  {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "now"}, do: r.evict},
+		"pin":    {operands: []string{"POOL", "PARTITION", "WORKER"}, flags: []string{"off"}, do: r.pin},
+		"park":   {operands: []string{"POOL", "PARTITION"}, flags: []string{"reason"}, do: r.park},
+		"resume": {operands: []string{"POOL", "PARTITION"}, do: r.resume},
+		"delete": {operands: []string{"POOL"}, flags: []string{"incarnation"}, do: r.delete},
+		"work":   {operands: []string{"POOL"}}, // for completion; runPoolWork runs it
 	}
 }
 
