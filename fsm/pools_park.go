@@ -98,6 +98,7 @@ func (e *effects) park(op command.PoolPark) command.Reply {
 	}
 	s.parked.Put(pinKey{op.Pool, op.Partition}, parkRecord{op.Reason, op.Actor, s.now})
 	p.change()
+	p.clearBlame(s.blameOf(p.name).explainedBy(op.Partition)...)
 	p.advance()
 	return command.OK()
 }

@@ -88,6 +88,22 @@ func (r blameRecord) suspects() []blamedPartition {
 	return suspects
 }
 
+// explainedBy returns the partitions whose counts mean nothing once the given one is taken out. If
+// it is a suspect, those include all that only moved along with it, or they would take its place.
+func (r blameRecord) explainedBy(partition uint32) []uint32 {
+	isSuspect := map[uint32]bool{}
+	for _, b := range r.suspects() {
+		isSuspect[b.partition] = true
+	}
+	explained := []uint32{partition}
+	for _, b := range r.partitions {
+		if isSuspect[partition] && !isSuspect[b.partition] {
+			explained = append(explained, b.partition)
+		}
+	}
+	return explained
+}
+
 // leaders returns the partitions that have more than half of the highest count, if that is at least
 // minimum. It returns nil if they are too many to be the cause.
 func (r blameRecord) leaders(

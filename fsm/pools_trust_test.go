@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -261,6 +262,32 @@ func TestPartitionThatEndsCommandsIsSuspect(t *testing.T) {
 	t.Logf("it was delayed after %d ms", took)
 	if took > 2*minute || len(f.delayed) != 1 || f.info("suspects") != 1 {
 		t.Errorf("after %d ms, there are %d suspects, and %v", took, f.info("suspects"), f.delayed)
+	}
+}
+
+func TestParkedSuspectHidesNoOther(t *testing.T) {
+	t.Parallel()
+	for _, workers := range moreIfFull([]int{4}, 8, 20) {
+		f := newFleet(t, NewestVersion, workers, unit{closes: true})
+		suspects := func() (partitions []int64) {
+			list, _ := f.w.log.must(command.PoolInfo{Pool: "p"})[0].Lookup("suspect_partitions")
+			for _, suspect := range list.Elements {
+				partition, _ := suspect.Lookup("partition")
+				partitions = append(partitions, partition.Integer)
+			}
+			return partitions
+		}
+		for _, poison := range []int{7, 44} {
+			f.poison, f.poisonTakes = poison, 750
+			f.until(10*minute, func() bool { return slices.Equal(suspects(), []int64{int64(poison)}) })
+			if got := suspects(); !slices.Equal(got, []int64{int64(poison)}) {
+				t.Fatalf("%d workers: the suspects are %v, want %d", workers, got, poison)
+			}
+			f.w.log.must(command.PoolPark{Pool: "p", Partition: uint32(poison), Reason: "bad record"})
+			if f.until(minute, func() bool { return f.info("suspects") > 0 }) < minute {
+				t.Fatalf("%d workers: %d is parked, and the suspects are %v", workers, poison, suspects())
+			}
+		}
 	}
 }
 

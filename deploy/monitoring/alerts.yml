@@ -229,10 +229,9 @@ groups:
         annotations:
           summary: "workers of pool {{ $labels.pool }} keep dying"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolworkersdying
-      # A suspect stays one while it is parked, but then needs no further action.
       - alert: CoorddPoolPartitionSuspect
         expr: >-
-          max by (job, pool) ((coordd_pool_suspect_partitions - coordd_pool_parked_partitions)
+          max by (job, pool) (coordd_pool_suspect_partitions
             and on (job, instance) coordd_is_leader == 1) > 0
         for: 1m
         labels: {severity: page}

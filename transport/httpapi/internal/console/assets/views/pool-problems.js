@@ -99,11 +99,10 @@ export function suspectPartitions(cluster, info) {
   const title = 'Suspect partitions';
   const rows = (info.suspect_partitions ?? []).map((suspect) => {
     const { partition, deaths, delayed_until_ms: end } = suspect;
-    const parked = info.parked_partitions?.some((one) => one.partition === partition) ?? false;
     return {
       key: String(partition),
       cells: [partition, count(deaths), end ? duration(end - info.now_ms) : '–',
-        partitionButton(cluster, partition, parked)],
+        partitionButton(cluster, partition, false)],
     };
   });
   return rows.length > 0 && section('h3', title,
