@@ -20,6 +20,15 @@ type pool struct {
 // findPool brings a pool up to the entry's instant before a command looks at it: whose session has ended is no worker any more, a reservation that is over
 // is, and what waited long enough is done. The caller closes the pool.
 func (e *effects) findPool(name string) (*pool, *command.Reply) {
+	p, problem := e.openPool(name)
+	if problem == nil {
+		p.settle()
+	}
+	return p, problem
+}
+
+// openPool is findPool without the visit to every worker, for a command that moves no partition.
+func (e *effects) openPool(name string) (*pool, *command.Reply) {
 	record, ok := e.m.state.pools.Get(name)
 	if !ok {
 		problem := noPool(name)
@@ -27,7 +36,6 @@ func (e *effects) findPool(name string) (*pool, *command.Reply) {
 	}
 	chunks := (record.partitions + chunkPartitions - 1) / chunkPartitions
 	p := &pool{e: e, name: name, record: record, before: record, chunks: make([]chunkRecord, chunks), copied: make([]bool, chunks)}
-	p.settle()
 	return p, nil
 }
 

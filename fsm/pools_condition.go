@@ -57,13 +57,24 @@ func (e *effects) reportCondition(op command.PoolCondition) command.Reply {
 		return command.Errorf(command.CodeLimit, "a reason has at most %d bytes; this one has %d",
 			command.MaxHealthReasonBytes, len(op.Unhealthy))
 	}
-	p, w, problem := e.findMember(op.Member)
+	s, id := e.m.state, op.Member.Worker
+	if _, problem := s.authorize(op.Member.Session, op.Member.SecretHash); problem != nil {
+		return *problem
+	}
+	p, problem := e.openPool(op.Member.Pool)
 	if problem != nil {
 		return *problem
 	}
 	defer p.close()
-	s, id := e.m.state, op.Member.Worker
 	old := s.conditionOf(p.name, id)
+	// Every release comes with a report, and most reports change nothing but their number.
+	if (op.Unhealthy == "") != (old.unhealthy == "") || op.Basic && !old.basic {
+		p.settle()
+	}
+	w, problem := s.memberOf(op.Member)
+	if problem != nil {
+		return *problem
+	}
 	r := old
 	r.basic = old.basic || op.Basic
 	if op.Number > old.report {
@@ -97,11 +108,23 @@ func (e *effects) runIfLatest(op command.PoolIfLatest) command.Reply {
 	if _, problem := s.authorize(member.Session, member.SecretHash); problem != nil {
 		return *problem
 	}
-	if _, problem := s.memberOf(member); problem == nil &&
-		op.Number < s.conditionOf(member.Pool, member.Worker).report {
+	if w, problem := s.memberOf(member); problem == nil &&
+		(op.Number < s.conditionOf(member.Pool, member.Worker).report || s.isApplied(op.Op, w)) {
 		return command.Map()
 	}
 	return e.m.execute(e, op.Op)
+}
+
+// isApplied reports whether an op only repeats a worker's start or leave, as all its later reports
+// do. Running it again would visit the whole pool.
+func (s *reader) isApplied(op command.Op, w workerRecord) bool {
+	switch op := op.(type) {
+	case command.PoolStarted:
+		return !s.isStarting(op.Member.Pool, op.Member.Worker)
+	case command.PoolLeave:
+		return w.state == workerLeaving
+	}
+	return false
 }
 
 // noteCrash makes the early end of a session count as the death of its workers.
@@ -137,8 +160,20 @@ func (n healthCensus) isShared() bool {
 	return 3*n.unhealthy > n.workers && (n.unhealthy != 1 || n.workers != 2)
 }
 
+func (s *reader) hasUnhealthy(pool string) (found bool) {
+	s.conditions.From(workerKey{pool: pool}, func(k workerKey, r conditionRecord) bool {
+		found = k.pool == pool && r.unhealthy != ""
+		return k.pool == pool && !found
+	})
+	return found
+}
+
+// healthCensus returns zero if all workers are healthy.
 func (p *pool) healthCensus() (n healthCensus) {
 	s, target := p.e.m.state, p.target()
+	if !s.hasUnhealthy(p.name) {
+		return n
+	}
 	for id, w := range p.workers() {
 		if w.state != workerActive || s.isStarting(p.name, id) {
 			continue
