@@ -32,11 +32,13 @@ var disturbances = map[string]func(c *clustertest.Cluster, leader int, outage ti
 	},
 	// The former leader has the longest log, so it is elected without having lived through the outage.
 	"a restarted node leads": func(c *clustertest.Cluster, leader int, outage time.Duration) {
+		survivor := (leader + 2) % 3
+		c.Isolate(survivor)
+		c.AbortConnections(leader, survivor) // or the next entry would arrive when it rejoins
+		c.Do(leader, command.HoldAcquire{Names: []string{"other"}, TTLMilliseconds: 1000})
 		c.Kill((leader + 1) % 3)
-		c.Isolate(leader)
-		time.Sleep(300 * time.Millisecond)
 		c.Kill(leader)
-		c.Rejoin(leader)
+		c.Rejoin(survivor)
 		time.Sleep(outage)
 		c.Restart(leader)
 		c.AwaitReady(leader)

@@ -267,6 +267,9 @@ func (c *Cluster) Isolate(i int) { c.Network.Isolate(c.host(i), c.others(i)...) 
 // Rejoin connects a node again.
 func (c *Cluster) Rejoin(i int) { c.Network.Rejoin(c.host(i), c.others(i)...) }
 
+// AbortConnections breaks the connections between two nodes. Only in memory.
+func (c *Cluster) AbortConnections(i, j int) { c.Network.Abort(c.host(i), c.host(j)) }
+
 // host is where a node listens. It moves with a new PeerAddress in the node's Config.
 func (c *Cluster) host(i int) string {
 	host, _, err := net.SplitHostPort(c.places[i].config.PeerAddress)
