@@ -243,16 +243,13 @@ func Definite(err error) bool {
 	if err == nil || errors.As(err, new(indefiniteError)) || isAfterWork(err) {
 		return false
 	}
-	var over *waitError
-	if errors.As(err, &over) {
+	if over, ok := errors.AsType[*waitError](err); ok {
 		return over.definite
 	}
-	var unreachable *UnreachableError
-	if errors.As(err, &unreachable) {
+	if unreachable, ok := errors.AsType[*UnreachableError](err); ok {
 		return !unreachable.Sent
 	}
-	var server *ServerError
-	if errors.As(err, &server) {
+	if server, ok := errors.AsType[*ServerError](err); ok {
 		return outcomes[server.Code].definite && !server.unsure
 	}
 	return errors.As(err, new(*HeldError)) || errors.As(err, new(*DeadlockError)) ||

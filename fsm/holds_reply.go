@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -69,12 +70,7 @@ func (s *reader) outcomeOf(name string, id command.WaiterID) (reply command.Repl
 }
 
 func (r *acquireRecord) has(name string) bool {
-	for _, one := range r.names {
-		if one == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(r.names, name)
 }
 
 // heldByOthers tells a failed try who stands in its way, in a sentence for people and in details for programs.

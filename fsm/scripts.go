@@ -115,8 +115,7 @@ func (e *effects) runScript(op command.Script) command.Reply { return e.runWithi
 func (e *effects) runWithin(op command.Script, within *confinement) command.Reply {
 	program, err := e.m.programs.decode(op.Program)
 	if err != nil {
-		var unknown *script.UnknownVersionError
-		if errors.As(err, &unknown) {
+		if _, ok := errors.AsType[*script.UnknownVersionError](err); ok {
 			e.m.entry.fatal = fmt.Errorf("log index %d: %w", e.position.Index, err)
 		}
 		return badProgram(err)

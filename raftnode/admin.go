@@ -170,8 +170,7 @@ func respondAdmin(respond func([]byte), err error) {
 	var answer adminAnswer
 	if err != nil {
 		answer = adminAnswer{Code: transport.CodeOf(err), Text: err.Error()}
-		var coded *transport.Error
-		if errors.As(err, &coded) {
+		if coded, ok := errors.AsType[*transport.Error](err); ok {
 			answer.Text = coded.Text
 		}
 	}

@@ -27,8 +27,7 @@ func Errorf(code command.Code, format string, arguments ...any) *Error {
 
 // CodeOf finds the code in an error chain; CodeNone when there is none.
 func CodeOf(err error) command.Code {
-	var coded *Error
-	if errors.As(err, &coded) {
+	if coded, ok := errors.AsType[*Error](err); ok {
 		return coded.Code
 	}
 	return command.CodeNone

@@ -102,7 +102,7 @@ func cutShebang(source string) (text string, flags Flags, problem *Error) {
 		if !found {
 			return "", flags, plainError("Unknown lua shebang option: %s", clip(word))
 		}
-		for _, flag := range strings.Split(list, ",") {
+		for flag := range strings.SplitSeq(list, ",") {
 			switch flag {
 			case "no-writes":
 				flags.NoWrites = true

@@ -2,6 +2,7 @@ package native
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -157,10 +158,5 @@ func (f *EventFilter) Wants(event *fsm.Event) bool {
 			return true
 		}
 	}
-	for _, session := range f.Sessions {
-		if event.Session == session {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(f.Sessions, event.Session)
 }

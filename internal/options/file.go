@@ -57,8 +57,7 @@ func (s *Set) ApplyFile(path string) error {
 }
 
 func tomlReason(err error) string {
-	var broken toml.ParseError
-	if errors.As(err, &broken) {
+	if broken, ok := errors.AsType[toml.ParseError](err); ok {
 		return fmt.Sprintf("line %d: %s", broken.Position.Line, broken.Message)
 	}
 	return err.Error()

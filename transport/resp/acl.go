@@ -170,7 +170,7 @@ func (c *connection) aclCategories(argv [][]byte) {
 	}
 	var found []string
 	for _, r := range allRows {
-		for _, category := range strings.Fields(r.categories) {
+		for category := range strings.FieldsSeq(r.categories) {
 			category = strings.TrimPrefix(category, "@")
 			switch {
 			case len(argv) == 2 && !slices.Contains(found, category):

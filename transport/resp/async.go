@@ -62,15 +62,13 @@ func (c *connection) pushWhenOver(name string, waiter command.WaiterID) {
 func (c *connection) beside(run func(ctx context.Context)) {
 	ctx, cancel := context.WithCancel(c.life)
 	stop := context.AfterFunc(c.server.stopping, cancel)
-	c.helpers.Add(1)
-	go func() {
-		defer c.helpers.Done()
+	c.helpers.Go(func() {
 		defer cancel()
 		defer stop()
 		defer c.endOnPanic()
 		defer c.disconnectIfCutOff(ctx)()
 		run(ctx)
-	}()
+	})
 }
 
 // push sends a message that answers no request, if the client can tell it from one that does. A client that does not read loses its connection.

@@ -202,8 +202,7 @@ func buffer(writer http.ResponseWriter, request *http.Request, limit int64) erro
 		return nil
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(writer, request.Body, limit))
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return err
 	}
 	if err != nil {

@@ -42,8 +42,7 @@ func (s *sqlMarks) EnterUntil(
 	ctx context.Context, fence guard.Fence,
 ) (inside context.Context, leave func() error, err error) {
 	inside, leave, err = s.hold(ctx, fence)
-	var not *guard.NotEnteredError
-	if !errors.As(err, &not) {
+	if _, ok := errors.AsType[*guard.NotEnteredError](err); !ok {
 		return inside, leave, err
 	}
 	if err := s.marks.Enter(ctx, s.db, fence); err != nil {

@@ -226,8 +226,7 @@ func (f *Founding) gather(ctx context.Context, members []datadir.Member) (refusa
 			return refusal, nil
 		}
 		if err := f.promise(f.config.Self.NodeID, members); err != nil {
-			var no disagreement
-			if errors.As(err, &no) {
+			if _, ok := errors.AsType[disagreement](err); ok {
 				return "", nil
 			}
 			return "", err
@@ -333,8 +332,7 @@ func (f *Founding) Handle(_ context.Context, from peer.Identity, payload []byte)
 		said.Yes = said.Reason == ""
 	case askPromise:
 		err := f.promise(from.NodeID, m.Members)
-		var no disagreement
-		if errors.As(err, &no) {
+		if no, ok := errors.AsType[disagreement](err); ok {
 			said.Reason = string(no)
 		} else if err != nil {
 			return nil, err

@@ -131,13 +131,11 @@ func (f *Founding) answerJoin(id string) (said answer) {
 	}
 	configuration := f.config.Configuration()
 	said.Suspended = configuration.Suspended
-	for _, known := range configuration.Known {
-		if known == id {
-			return answer{Known: true, Suspended: said.Suspended, Reason: fmt.Sprintf(
-				"node %s is or was a member of this cluster, but its data directory is empty, so its "+
-					"votes and log are lost. Remove it, and start the node with a new id, or without "+
-					"--node-id", id)}
-		}
+	if slices.Contains(configuration.Known, id) {
+		return answer{Known: true, Suspended: said.Suspended, Reason: fmt.Sprintf(
+			"node %s is or was a member of this cluster, but its data directory is empty, so its "+
+				"votes and log are lost. Remove it, and start the node with a new id, or without "+
+				"--node-id", id)}
 	}
 	if len(configuration.Voters) == 0 {
 		said.Reason = "this node does not know the members yet"

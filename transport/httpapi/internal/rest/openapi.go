@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -134,9 +135,7 @@ func (r *route) bodySchema() object {
 	}
 	if len(r.one) > 0 {
 		schema["description"] = "Give one of " + strings.Join(r.one, ", ") + "."
-		for keyword, rule := range exactlyOne(r.one) {
-			schema[keyword] = rule
-		}
+		maps.Copy(schema, exactlyOne(r.one))
 	}
 	return schema
 }
