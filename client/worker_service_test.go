@@ -154,3 +154,27 @@ func TestLongCallLearnsOfHandOver(t *testing.T) {
 		})
 	}
 }
+
+func TestCallKeepsFirstCauseOfItsEnd(t *testing.T) {
+	t.Parallel()
+	inPool(t, func(t *testing.T, _ *served, pool func() *client.Pool) {
+		config := client.WorkerConfig{ID: "a", CancelAfter: time.Second, Logger: discardLogger}
+		worker, left := join(t, pool(), config, nil), make(chan error, 1)
+		caller, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		err := worker.Do(caller, "key", func(ctx context.Context, _ uint64) error {
+			go func() { left <- worker.Leave(t.Context()) }()
+			<-caller.Done() // like a call that takes no context, and outlasts both ends
+			if cause := context.Cause(ctx); !errors.Is(cause, client.ErrMoving) {
+				t.Errorf("the cause is %v", cause)
+			}
+			return ctx.Err()
+		})
+		if !errors.Is(err, client.ErrMoving) {
+			t.Errorf("Do returned %v", err)
+		}
+		if err := <-left; err != nil {
+			t.Error(err)
+		}
+	})
+}
