@@ -46,6 +46,9 @@ func (c *requestContext) Value(key any) any {
 	return c.caller.Value(key)
 }
 
+// String keeps package fmt from reading the fields without the mutex.
+func (c *requestContext) String() string { return "client.Worker.Do" }
+
 func (c *requestContext) state() (linked context.Context, stopped bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
