@@ -79,6 +79,11 @@ func (o *options) countedPairs(name string, take func(pairs [][]byte)) bool {
 // syncHasReport reports whether the arguments of a POOL.SYNC go beyond the member and BASIC.
 func syncHasReport(argv [][]byte) bool { return len(argv) > 7 }
 
+// SyncPool runs a POOL.SYNC. It needs nothing of the client, so several may run at once.
+func (s *Service) SyncPool(ctx context.Context, lane uint64, sync *PoolSync) command.Reply {
+	return s.Await(ctx, lane, sync, nil)
+}
+
 // Option implements Wait.
 func (*PoolSync) Option() string { return "" }
 

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -75,12 +76,20 @@ func (c *connection) advance() {
 		c.carryOut()
 		return
 	}
+	c.advanceConcurrently(nil)
+}
+
+// executor runs the ops of a concurrent batch in place of the node.
+type executor func(ctx context.Context, lane uint64) ([]command.Reply, error)
+
+// advanceConcurrently is advance for a batch that may overlap. execute may be nil.
+func (c *connection) advanceConcurrently(execute executor) {
 	o := &c.overlap
 	for len(o.inFlight) > 0 && (o.oldestDone() || o.bytes+c.batch.bytes > maxBatchBytes) {
 		c.completeOldest()
 	}
 	if len(c.batch.ops) > 0 && !c.dropped {
-		c.startConcurrent()
+		c.startConcurrent(execute)
 	}
 	if len(o.inFlight) == maxConcurrentBatches {
 		c.completeOldest() // requests that arrive meanwhile form one batch
@@ -88,7 +97,7 @@ func (c *connection) advance() {
 }
 
 // startConcurrent starts the batch on its own goroutine and lane.
-func (c *connection) startConcurrent() {
+func (c *connection) startConcurrent(execute executor) {
 	b, node := c.batch, c.server.node
 	c.batch, c.overlap.spare = batch{slots: c.overlap.spare}, nil
 	requests := make([]byte, 0, b.bytes) // for the slow log: the next read overwrites the buffer
@@ -111,6 +120,10 @@ func (c *connection) startConcurrent() {
 		defer c.endOnPanic()
 		if cb.bytes > smallBatchBytes && c.server.largeBatches.acquire(c.ctx) {
 			defer c.server.largeBatches.release()
+		}
+		if execute != nil {
+			cb.writer.replies, cb.failure = execute(c.ctx, node.OpenLane())
+			return
 		}
 		cb.writer.replies, cb.failure = node.Execute(c.ctx, node.OpenLane(), b.ops)
 	})

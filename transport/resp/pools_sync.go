@@ -3,6 +3,7 @@ package resp
 import (
 	"context"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -17,13 +18,35 @@ func (c *connection) syncPool(argv [][]byte) {
 		c.reply(*refusal)
 		return
 	}
-	member := call.Wait.(*native.PoolSync).Member
-	c.carryOut()
+	sync := call.Wait.(*native.PoolSync)
+	c.advance()
 	if c.dropped || c.closing {
 		return
 	}
-	assignment := c.server.native.Await(c.ctx, c.lane, call.Wait, listening{c})
-	c.endWait(assignment)
+	if !c.mayOverlap() {
+		c.completeAll()
+		assignment := c.server.native.SyncPool(c.ctx, c.lane, sync)
+		c.endWait(assignment)
+		c.pushOnChange(sync.Member, assignment)
+		return
+	}
+	// The workers that share a connection would otherwise wait for each other's commits.
+	c.run(command.PoolAssignment{Member: sync.Member}, sizeOf(argv),
+		func(c *connection, assignment command.Reply) answer {
+			c.pushOnChange(sync.Member, assignment)
+			return answer{reply: assignment}
+		})
+	c.advanceConcurrently(func(ctx context.Context, lane uint64) ([]command.Reply, error) {
+		assignment := c.server.native.SyncPool(ctx, lane, sync)
+		if assignment.IsError() && !isDefinite(assignment.Code) {
+			return nil, errNoResult
+		}
+		return []command.Reply{assignment}, nil
+	})
+}
+
+// pushOnChange pushes once when a worker's assignment may differ from the given one.
+func (c *connection) pushOnChange(member command.PoolMember, assignment command.Reply) {
 	state, _ := assignment.Lookup("state")
 	if assignment.IsError() || string(state.Text) == "left" || c.protocol != wire.RESP3 {
 		return

@@ -1,15 +1,19 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -303,5 +307,65 @@ func TestWrongPoolSyncs(t *testing.T) {
 		" REPORT 1 UNHEALTHY " + strings.Repeat("x", 257): "-LIMIT ",
 	} {
 		client.wantPrefix(sync+options, refusal)
+	}
+}
+
+func TestPoolSyncsOfOneConnectionOverlap(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		capability       string
+		workers, overlap int
+		outcome          error
+	}{
+		{"NONE", 3, 1, nil},
+		{"CONCURRENT", 3, 3, nil},
+		{"CONCURRENT", maxConcurrentBatches + 1, maxConcurrentBatches, nil},
+		{"CONCURRENT", 3, 3, transport.Errorf(command.CodeUnknownOutcome, "the leader was lost")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			node, proceed := transporttest.NewFrozenNodeAt(fsm.NewestVersion), make(chan struct{})
+			var reports atomic.Int32
+			node.Intercept = func(_ context.Context, ops []command.Op) error {
+				if _, isReport := ops[0].(command.PoolCondition); !isReport {
+					return nil
+				}
+				reports.Add(1)
+				<-proceed
+				return c.outcome
+			}
+			d := openInProcess(t, node, nil)
+			g := d.dial().hello3()
+			g.do("CLIENT CAPA " + c.capability)
+			g.do("POOL.CREATE p PARTITIONS 64 DEBOUNCE 0")
+			session, pipeline := " SESSION "+g.session("PX 600000"), ""
+			for i := range c.workers {
+				g.do(fmt.Sprint("POOL.JOIN p w", i, session))
+				pipeline += request(fmt.Sprint("POOL.SYNC p w", i, session, " REPORT 1 FAILING 1"))
+			}
+			g.send(pipeline + request("POOL.INFO p"))
+			synctest.Wait()
+			if got := int(reports.Load()); got != c.overlap {
+				t.Errorf("%+v: %d reports are in flight", c, got)
+			}
+			close(proceed)
+			if c.outcome != nil {
+				if reply, err := g.replies.Read(); err == nil {
+					t.Errorf("an unknown outcome was answered with %s", show(reply))
+				}
+				return
+			}
+			for i := range c.workers {
+				if got := textField(t, g.next(), "worker"); got != fmt.Sprint("w", i) {
+					t.Fatalf("%+v: reply %d is for %s", c, i, got)
+				}
+			}
+			if got := valueField(t, g.next(), "failing_functions").Integer; got != int64(c.workers) {
+				t.Errorf("%+v: the next command saw %d reports", c, got)
+			}
+			d.dial().do("POOL.EVICT p w0 NOW REASON test")
+			if push := g.next(); push.Type != wire.Push {
+				t.Errorf("%+v: got %s, want a push", c, show(push))
+			}
+		})
 	}
 }
