@@ -154,7 +154,7 @@ p.setPart(partition, partRecord{owner: target.Member(slot).ID,
 	red("I12", "owner", "A worker does no work on a partition that it does not own.",
 		"client", "TestRouterBringsWorkToTheOwner",
 		in("client", "Worker.enter",
-			`if h != nil && h.serves() && w.session.err() == nil {`,
+			`if h != nil && w.session.err() == nil && h.serves() {`,
 			`if h == nil || !h.serves() {
 	h = &heldPartition{number: partition, ctx: w.session.ctx, phase: phaseServing,
 		work: w.session.ctx, idle: make(chan struct{})}
