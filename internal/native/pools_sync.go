@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
 )
 
 // PoolSync is a POOL.SYNC: it applies a worker's report, and reads its assignment.
@@ -106,6 +107,10 @@ func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) 
 	case assignment.Code == command.CodeNoWorker &&
 		(p.leaving || stringIn(membership, "state") == "leaving"):
 		return leftReply(membership)
+	case p.leaving && transport.OutcomeOf(assignment.Code).Retry == transport.RetryLater:
+		// After "not run", the worker would take the NOWORKER of its retry for an eviction.
+		return command.Errorf(command.CodeUnknownOutcome,
+			"the leave was applied, but the assignment could not be read")
 	case assignment.IsError(), complete:
 		return assignment
 	}

@@ -369,3 +369,33 @@ func TestPoolSyncsOfOneConnectionOverlap(t *testing.T) {
 		})
 	}
 }
+
+// A worker that is told that its leave was not run takes the NOWORKER of its retry for an eviction.
+func TestAppliedLeaveIsNotRefused(t *testing.T) {
+	t.Parallel()
+	for _, capability := range []string{"NONE", "CONCURRENT"} {
+		synctest.Test(t, func(t *testing.T) {
+			node := transporttest.NewFrozenNodeAt(fsm.NewestVersion)
+			var failed atomic.Bool
+			node.Intercept = func(_ context.Context, ops []command.Op) error {
+				if _, isRead := ops[0].(command.PoolAssignment); isRead && !failed.Swap(true) {
+					return transport.Errorf(command.CodeNoLeader, "the leader was lost")
+				}
+				return nil
+			}
+			d := openInProcess(t, node, nil)
+			g := d.dial().hello3()
+			g.do("CLIENT CAPA " + capability)
+			g.do("POOL.CREATE p PARTITIONS 1 DEBOUNCE 0")
+			g.do("POOL.JOIN p owner SESSION " + g.session("PX 600000"))
+			member := " p idle SESSION " + g.session("PX 600000")
+			g.do("POOL.JOIN" + member)
+			leave := "POOL.SYNC" + member + " REPORT 1 LEAVING"
+			g.send(request(leave))
+			if reply, err := g.replies.Read(); err == nil {
+				t.Errorf("%s: an applied leave was answered with %s", capability, show(reply))
+			}
+			d.dial().wantPrefix(leave, "-NOWORKER")
+		})
+	}
+}
