@@ -18,6 +18,11 @@ const (
 	lateness = 2 * time.Second
 	// contendedWait is how long a waiting client is kept waiting.
 	contendedWait = 300 * time.Millisecond
+	// extendAfter is how long a lock is held before it is extended.
+	extendAfter = 300 * time.Millisecond
+	// minExtension is how far that must move the expiry. It is less than extendAfter, because the
+	// server may correct its clock in between.
+	minExtension = extendAfter / 2
 )
 
 // scenario takes one lock through its life with two clients of one library.
@@ -68,7 +73,7 @@ func (s *scenario) acquire(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if !has(s.first, hidden) {
-		remaining, err := s.remaining(ctx)
+		remaining, err := integer(s.first.Do(ctx, "PTTL", keyOf(s.name, s.held)))
 		if err != nil || remaining <= 0 || remaining > scenarioTTL.Milliseconds() {
 			return "", fmt.Errorf("PTTL after the acquire: got %d (%v), want 1 to %d", remaining,
 				err, scenarioTTL.Milliseconds())
@@ -105,32 +110,40 @@ func (s *scenario) native() bool {
 	return s.fence && !has(s.first, hidden) && !has(s.first, voting)
 }
 
+// extend compares the times of expiry. Remaining TTLs would also depend on when they are read.
 func (s *scenario) extend(ctx context.Context) (string, error) {
 	if has(s.first, fixed) {
 		return "", errAbsent
 	}
-	time.Sleep(300 * time.Millisecond)
+	time.Sleep(extendAfter)
 	if has(s.first, hidden) {
 		return "", s.held.Extend(ctx)
 	}
-	before, err := s.remaining(ctx)
+	before, err := s.expiry(ctx)
 	if err != nil {
 		return "", err
 	}
 	if err := s.held.Extend(ctx); err != nil {
 		return "", fmt.Errorf("extend an own lock: %w", err)
 	}
-	after, err := s.remaining(ctx)
-	if err != nil || after <= before {
-		return "", fmt.Errorf("PTTL was %d before and is %d after the extension (%v); want more",
-			before, after, err)
+	var moved time.Duration
+	err = s.checkWrite(func() error {
+		after, err := s.expiry(ctx)
+		if moved = after.Sub(before); err == nil && moved < minExtension {
+			return fmt.Errorf("the extension moved the expiry by %v; want at least %v", moved,
+				minExtension)
+		}
+		return err
+	})
+	if err != nil {
+		return "", err
 	}
 	token, err := s.readToken(ctx, s.held)
 	if err != nil || !s.sameToken(s.token, token) {
 		return "", fmt.Errorf("the token was %d and is %d after the extension (%v); want the same",
 			s.token, token, err)
 	}
-	return fmt.Sprintf("%d ms to %d ms", before, after), nil
+	return fmt.Sprintf("by %v", moved), nil
 }
 
 func (s *scenario) release(ctx context.Context) (string, error) {
@@ -170,6 +183,17 @@ func (s *scenario) sameToken(before, now int64) bool {
 	return now == before || has(s.first, voting) && now > before
 }
 
+// checkWrite runs a check of what the library has just written. A voting library may wait for the
+// answers of most servers only, so its check is repeated until it passes, for at most lateness.
+func (s *scenario) checkWrite(check func() error) error {
+	err := check()
+	for begun := time.Now(); err != nil && has(s.first, voting) && time.Since(begun) < lateness; {
+		time.Sleep(20 * time.Millisecond)
+		err = check()
+	}
+	return err
+}
+
 // mustBeFree checks the name after a release: nothing is left, and a native lock can have it,
 // which then excludes the library.
 func (s *scenario) mustBeFree(ctx context.Context) error {
@@ -177,17 +201,14 @@ func (s *scenario) mustBeFree(ctx context.Context) error {
 		return nil
 	}
 	key := keyOf(s.name, s.held)
-	count, err := integer(s.first.Do(ctx, "EXISTS", key))
-	for begun := time.Now(); count != 0 && has(s.first, voting) && time.Since(begun) < lateness; {
-		// A library may wait for the answers of most servers only.
-		time.Sleep(20 * time.Millisecond)
-		count, err = integer(s.first.Do(ctx, "EXISTS", key))
-	}
-	if err != nil || count != 0 {
-		return fmt.Errorf("EXISTS after the release: got %d (%v), want 0", count, err)
-	}
-	if !s.native() {
+	err := s.checkWrite(func() error {
+		if count, err := integer(s.first.Do(ctx, "EXISTS", key)); err != nil || count != 0 {
+			return fmt.Errorf("EXISTS after the release: got %d (%v), want 0", count, err)
+		}
 		return nil
+	})
+	if err != nil || !s.native() {
+		return err
 	}
 	if _, err := s.first.Do(ctx, "LOCK.ACQUIRE", key, "PX", "10000"); err != nil {
 		return fmt.Errorf("a native lock after the release: %w", err)
@@ -289,8 +310,13 @@ func (s *scenario) expire(ctx context.Context) (string, error) {
 	return fmt.Sprintf("after %v", waited.Round(time.Millisecond)), next.Release(ctx)
 }
 
-func (s *scenario) remaining(ctx context.Context) (int64, error) {
-	return integer(s.first.Do(ctx, "PTTL", keyOf(s.name, s.held)))
+// expiry returns when the held lock expires, by the server's clock.
+func (s *scenario) expiry(ctx context.Context) (time.Time, error) {
+	at, err := integer(s.first.Do(ctx, "PEXPIRETIME", keyOf(s.name, s.held)))
+	if err != nil || at <= 0 {
+		return time.Time{}, fmt.Errorf("PEXPIRETIME: got %d (%v), want a time", at, err)
+	}
+	return time.UnixMilli(at), nil
 }
 
 // mustHold checks that the server has the lock as this holder's. Where the value is not known,
