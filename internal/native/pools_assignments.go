@@ -89,7 +89,8 @@ func (s *Service) AwaitAssignment(ctx context.Context, assignment command.Reply)
 	return ctx.Err() == nil
 }
 
-// track follows a pool until it has had no subscriber for trackerIdleTime, or ctx ends.
+// track follows a pool until it has had no subscriber for trackerIdleTime, ctx ends, or the node
+// stops.
 func (s *Service) track(ctx context.Context, lane uint64, t *assignmentTracker) {
 	pool := t.known.Pool
 	position := Now(s.node.Status().AppliedIndex) // taken before the read, so no event is missed
@@ -113,7 +114,11 @@ func (s *Service) track(ctx context.Context, lane uint64, t *assignmentTracker) 
 		}
 		waiting, cancel := context.WithTimeout(ctx, trackerIdleTime)
 		page, err := s.node.Events(waiting, position, trackerPageEvents, wanted, true)
+		nodeStopped := err == nil && len(page.Events) == 0 && waiting.Err() == nil
 		cancel()
+		if nodeStopped {
+			return // Events would not block again
+		}
 		events, position, missed = page.Events, page.Next, err != nil
 		if missed {
 			position = Now(s.node.Status().AppliedIndex)

@@ -23,12 +23,23 @@ func (e *ended) Events(_ context.Context, after command.Position, _ int, _ func(
 	return transport.EventPage{Next: after}, nil
 }
 
+func followLosses(client *guest) { client.do("SESSION.RENEW " + client.session("PX 10000")) }
+
+func followAssignment(client *guest) {
+	member := "p w SESSION " + client.session("PX 10000")
+	client.do("POOL.CREATE p PARTITIONS 8")
+	client.do("POOL.JOIN " + member)
+	client.do("POOL.SYNC " + member)
+}
+
 // Whoever follows the events of a node must not ask it again and again when it has ended: that is a processor at work for nothing, until the door closes.
 func TestAnEndedNodeIsNotAskedAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	for what, request := range map[string]func(client *guest){
-		"losses": func(client *guest) { client.do("SESSION.RENEW " + client.session("PX 10000")) },
-		"events": func(client *guest) { client.do("EVENTS.SUBSCRIBE $") },
+		"losses":      followLosses,
+		"assignments": followAssignment,
+		"events":      func(client *guest) { client.do("EVENTS.SUBSCRIBE $") },
+		"messages":    func(client *guest) { client.do("SUBSCRIBE c") },
 	} {
 		node := &ended{Node: transporttest.NewFrozenNode()}
 		client := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
@@ -61,20 +72,24 @@ func (r *restored) Events(ctx context.Context, after command.Position, most int,
 	return r.log.Read(ctx, after, most, wanted, wait)
 }
 
-// Whoever follows losses goes on behind the snapshot. Going on at it would be too early again, and again, until the next command.
+// Whoever follows events goes on behind the snapshot. Going on at it would be too early again, and again, until the next command.
 func TestARestoredNodeIsNotAskedAgainAndAgain(t *testing.T) {
 	t.Parallel()
-	node := &restored{Node: transporttest.NewFrozenNode(), log: transport.NewEventLog()}
-	client := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
-	client.do("HELLO 3")
-	client.do("SESSION.RENEW " + client.session("PX 10000"))
-	eventually(t, "losses are followed", func() bool { return node.asked.Load() == 1 })
-	time.Sleep(50 * time.Millisecond) // until it waits
-	node.applied.Store(100)
-	node.log.Restart(node.Status().AppliedIndex)
-	eventually(t, "it goes on", func() bool { return node.asked.Load() > 1 })
-	time.Sleep(50 * time.Millisecond)
-	if asked := node.asked.Load(); asked != 2 {
-		t.Errorf("after the snapshot it was asked %d times", asked-1)
+	for what, request := range map[string]func(client *guest){
+		"losses": followLosses, "assignments": followAssignment,
+	} {
+		node := &restored{Node: transporttest.NewFrozenNode(), log: transport.NewEventLog()}
+		client := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
+		client.do("HELLO 3")
+		request(client)
+		eventually(t, what+" are followed", func() bool { return node.asked.Load() == 1 })
+		time.Sleep(50 * time.Millisecond) // until it waits
+		node.applied.Store(100)
+		node.log.Restart(node.Status().AppliedIndex)
+		eventually(t, "it goes on", func() bool { return node.asked.Load() > 1 })
+		time.Sleep(50 * time.Millisecond)
+		if asked := node.asked.Load(); asked != 2 {
+			t.Errorf("after the snapshot it was asked for %s %d times", what, asked-1)
+		}
 	}
 }
