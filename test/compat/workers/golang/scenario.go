@@ -126,17 +126,14 @@ func (s *scenario) extend(ctx context.Context) (string, error) {
 	if err := s.held.Extend(ctx); err != nil {
 		return "", fmt.Errorf("extend an own lock: %w", err)
 	}
-	var moved time.Duration
-	err = s.checkWrite(func() error {
-		after, err := s.expiry(ctx)
-		if moved = after.Sub(before); err == nil && moved < minExtension {
-			return fmt.Errorf("the extension moved the expiry by %v; want at least %v", moved,
-				minExtension)
-		}
-		return err
-	})
+	after, err := s.expiry(ctx)
 	if err != nil {
 		return "", err
+	}
+	moved := after.Sub(before)
+	if moved < minExtension {
+		return "", fmt.Errorf("the extension moved the expiry by %v; want at least %v", moved,
+			minExtension)
 	}
 	token, err := s.readToken(ctx, s.held)
 	if err != nil || !s.sameToken(s.token, token) {
@@ -183,17 +180,6 @@ func (s *scenario) sameToken(before, now int64) bool {
 	return now == before || has(s.first, voting) && now > before
 }
 
-// checkWrite runs a check of what the library has just written. A voting library may wait for the
-// answers of most servers only, so its check is repeated until it passes, for at most lateness.
-func (s *scenario) checkWrite(check func() error) error {
-	err := check()
-	for begun := time.Now(); err != nil && has(s.first, voting) && time.Since(begun) < lateness; {
-		time.Sleep(20 * time.Millisecond)
-		err = check()
-	}
-	return err
-}
-
 // mustBeFree checks the name after a release: nothing is left, and a native lock can have it,
 // which then excludes the library.
 func (s *scenario) mustBeFree(ctx context.Context) error {
@@ -201,14 +187,17 @@ func (s *scenario) mustBeFree(ctx context.Context) error {
 		return nil
 	}
 	key := keyOf(s.name, s.held)
-	err := s.checkWrite(func() error {
-		if count, err := integer(s.first.Do(ctx, "EXISTS", key)); err != nil || count != 0 {
-			return fmt.Errorf("EXISTS after the release: got %d (%v), want 0", count, err)
-		}
+	count, err := integer(s.first.Do(ctx, "EXISTS", key))
+	for begun := time.Now(); count != 0 && has(s.first, voting) && time.Since(begun) < lateness; {
+		// A library may wait for the answers of most servers only.
+		time.Sleep(20 * time.Millisecond)
+		count, err = integer(s.first.Do(ctx, "EXISTS", key))
+	}
+	if err != nil || count != 0 {
+		return fmt.Errorf("EXISTS after the release: got %d (%v), want 0", count, err)
+	}
+	if !s.native() {
 		return nil
-	})
-	if err != nil || !s.native() {
-		return err
 	}
 	if _, err := s.first.Do(ctx, "LOCK.ACQUIRE", key, "PX", "10000"); err != nil {
 		return fmt.Errorf("a native lock after the release: %w", err)

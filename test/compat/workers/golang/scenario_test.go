@@ -13,7 +13,6 @@ type slowLibrary struct {
 	lockClient
 	heldLock
 
-	traits []trait
 	// replyDelay passes between an extension and the return of Extend.
 	replyDelay time.Duration
 	// writeDelay passes between the call of Extend and its effect.
@@ -21,8 +20,6 @@ type slowLibrary struct {
 
 	acquired, extended time.Time
 }
-
-func (l *slowLibrary) Traits() []trait { return l.traits }
 
 func (l *slowLibrary) Extend(context.Context) error {
 	l.extended = time.Now().Add(l.writeDelay)
@@ -46,7 +43,6 @@ func (l *slowLibrary) Do(_ context.Context, args ...any) (any, error) {
 
 func TestExtendStep(t *testing.T) {
 	const never = time.Hour
-	votes := []trait{voting}
 	for _, test := range []struct {
 		name    string
 		library slowLibrary
@@ -58,8 +54,6 @@ func TestExtendStep(t *testing.T) {
 		{"reply after 3.4 s", slowLibrary{replyDelay: 3400 * time.Millisecond}, true},
 		{"no effect", slowLibrary{writeDelay: never}, false},
 		{"effect after the reply", slowLibrary{writeDelay: time.Millisecond}, false},
-		{"late vote", slowLibrary{traits: votes, writeDelay: lateness * 9 / 10}, true},
-		{"too late vote", slowLibrary{traits: votes, writeDelay: lateness * 11 / 10}, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
