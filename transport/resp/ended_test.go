@@ -72,7 +72,8 @@ func (r *restored) Events(ctx context.Context, after command.Position, most int,
 	return r.log.Read(ctx, after, most, wanted, wait)
 }
 
-// Whoever follows events goes on behind the snapshot. Going on at it would be too early again, and again, until the next command.
+// A reader of events continues after the snapshot. An earlier position would be refused repeatedly
+// until the next command.
 func TestARestoredNodeIsNotAskedAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	for what, request := range map[string]func(client *guest){
