@@ -23,7 +23,7 @@ import (
 const golden = "testdata/golden"
 
 // current is the newest set of files: it has every kind and every table.
-const current = "v18"
+const current = "v19"
 
 var rewriteGolden = flag.Bool("rewrite-golden", false, "write the golden files of the format that is not released yet")
 

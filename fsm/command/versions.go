@@ -17,6 +17,10 @@ const VersionLateCommands = versions.LateCommands
 // VersionJobs is machine version 16, from which the cluster decides on scheduled jobs.
 const VersionJobs = versions.Jobs
 
+// VersionFailures is machine version 17, from which the cluster records the failures of jobs, and
+// counts those of each worker.
+const VersionFailures = versions.Failures
+
 // introduce registers a kind that a later machine version added. Older machines would stop at an
 // entry that contains it, so nodes do not propose it until the cluster has that version.
 func introduce[T Op, P fields[T]](

@@ -34,6 +34,7 @@ var All = []Release{
 	{"0.12", "d662c664", 14},
 	{"0.13", "9cac87bb", 14},
 	{"0.14", "1e338d2e", 15},
+	{"0.15", "279cbf80", 16},
 }
 
 // Last returns the newest release.
