@@ -20,6 +20,7 @@ var (
 )
 
 func TestPeakKeepsUsefulWorkAndEnds(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, test := range []struct {
 		capacity, clients int
@@ -73,6 +74,7 @@ func TestBatchKeepsItsRateWhenDisksBecomeSlow(t *testing.T) {
 
 // Every limit on the latency is what the cluster itself needs, so no caller has been held back.
 func TestSlowClusterIsNotTakenForOverloaded(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	uneven := clusterTiming{sync: 100 * time.Millisecond, jitter: 500 * time.Millisecond}
 	for name, test := range map[string]struct{ before, after clusterTiming }{
@@ -102,6 +104,7 @@ func TestSlowClusterIsNotTakenForOverloaded(t *testing.T) {
 
 // The nodes signal, but only their disks cause the delay.
 func TestSlowDisksAtStarvedNodesFailNoCall(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	slow := clusterTiming{sync: 300 * time.Millisecond, starved: true}
 	for _, test := range []struct {
@@ -166,6 +169,7 @@ func TestLimitEndsWithOverload(t *testing.T) {
 
 // To a client, a gradual rise looks like a growing queue.
 func TestGraduallySlowerRepliesFailNoCall(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, test := range []struct{ delay, timeout, ttl time.Duration }{
 		{840 * time.Millisecond, time.Second, time.Minute},
@@ -203,6 +207,7 @@ func TestOwnAcquiresDoNotStarveKeepalivesOrReleases(t *testing.T) {
 }
 
 func TestBatchFinishesBesideAnotherSession(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, callers := range []int{conn.MaxInFlight, conn.MaxInFlight + 1, 5000, 50_000} {
 		if testing.Short() && callers > 5000 {
@@ -221,6 +226,7 @@ func TestBatchFinishesBesideAnotherSession(t *testing.T) {
 }
 
 func TestBatchDoesNotStarveHandlers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, workers := range []int{80, 800, 8000} {
 		for _, timeout := range []time.Duration{0, time.Minute} {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestMain(m *testing.M) {
@@ -23,6 +25,10 @@ func TestMain(m *testing.M) {
 	if flag.Lookup("test.bench").Value.String() == "" {
 		debug.SetGCPercent(400)
 		debug.SetMemoryLimit(1 << 30)
+	}
+	// Several examples wait for a node's election, and examples cannot run in parallel.
+	if !testsize.AllCases() && flag.Lookup("test.skip").Value.String() == "" {
+		_ = flag.Set("test.skip", "^Example") // the flag exists
 	}
 	goleak.VerifyTestMain(m)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // The client against real nodes: tries, waits, releases, tokens, and what the holder's name looks like to others.
@@ -93,6 +94,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 
 // Leaders die one after another, with their doors, while three holders take turns: never two at once, tokens only grow, and no session is lost.
 func TestLeadersDieUnderHolders(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startServed(t)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // reportKey is the context key of a function that writeReport calls as its work.
@@ -189,6 +190,7 @@ func discardLog(t *testing.T) {
 }
 
 func TestDocsStartBeforeTheCluster(t *testing.T) {
+	testsize.Slow(t)
 	discardLog(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clienttest.Start(t)

@@ -27,6 +27,7 @@ import (
 //
 // By default, the steps of an operation take turns at the faults.
 func TestEachStepFails(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	size := testsize.Pick(stepSize{},
 		stepSize{everyFault: true, laterSteps: 6, laterFaults: refusals, copies: 30})
@@ -35,6 +36,7 @@ func TestEachStepFails(t *testing.T) {
 
 // This is the part of TestEachStepFails that its default size leaves out, for a few operations.
 func TestS23_CleanUpSparesRivalsAndOutlastsFaultsQuietly(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	testEachStep(t, stepSize{copies: 10}, "TryLock", "TryLease", "Lease cancelled")
 }

@@ -29,6 +29,7 @@ const enduranceTTL = 2 * time.Second
 // Sessions with a TTL of two seconds survive twenty leader changes, half of them crashes, without one false expiration; then half of the processes die, and all that they held is free within the
 // TTL and two seconds.
 func TestSessionsSurviveLeaderChanges(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	if *enduranceReal {
 		surviveLeaderChanges(t, *enduranceSessions)

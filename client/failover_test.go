@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestShortDeadlinesLeaveFailedNode(t *testing.T) {
@@ -93,6 +94,7 @@ func TestObserverAndRouterLeaveHungNode(t *testing.T) {
 }
 
 func TestQuietWatchResumesInBusyCluster(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withFaultsFor(t, watchUser, func(t *testing.T, f *faultTest) {
 		first, session := firstEvent(t, f.subject, "job:quiet"), f.session(f.other, time.Hour)

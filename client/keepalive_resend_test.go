@@ -6,9 +6,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestSessionsSurviveWhileOnlyKeepalivesAreAnsweredInTime(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, queue := range []time.Duration{time.Second, 2 * time.Second, 6 * time.Second, time.Minute} {
 		for _, sessions := range []int{1, 10, 100} {

@@ -324,6 +324,7 @@ var harmlessWrites = map[string]func(*lateCopy){
 }
 
 func TestLateCopyIsHarmless(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, operation := range harmlessWrites {
 		testsize.Sample(t, name, func(t *testing.T) {

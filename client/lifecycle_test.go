@@ -255,6 +255,7 @@ var lifecycleCases = map[string]struct {
 }
 
 func TestS31_LifecycleOfLocksElectionsAndWorkers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for kindName, kind := range holderKinds {
 		for name, want := range lifecycleCases {

@@ -34,6 +34,7 @@ const (
 // node in virtual time. A rival waits for each lock, and checkJob compares the time of its grant
 // with what the manual promises. A seed fixes the steps, but not the order of goroutines.
 func TestSessionModel(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for seed := *modelFirst; seed < *modelFirst+*modelSeeds; seed++ {
 		testsize.Sample(t, strconv.Itoa(seed), func(t *testing.T) {

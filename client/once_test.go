@@ -13,6 +13,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 const onceTTL = 10 * time.Second
@@ -333,6 +334,7 @@ func TestOnceReturnsRanIfTheMarkIsRefused(t *testing.T) {
 
 // Three instances run each tick late and repeat failures, while leaders die, also during the work.
 func TestOnceSucceedsOncePerTickThroughFailovers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	atBothVersions(t, func(o *onceTest) {
 		const ticks, period = 12, 5 * time.Second

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestCallersNeverSeeFullWindow(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name             string
@@ -50,6 +52,7 @@ func TestCallersNeverSeeFullWindow(t *testing.T) {
 }
 
 func TestGrantsOfHotLockReachCallers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withFaults(t, func(t *testing.T, f *faultTest) {
 		session, running := f.session(f.subject, time.Minute), timeout(t, 5*time.Second)
@@ -85,6 +88,7 @@ func TestGrantsOfHotLockReachCallers(t *testing.T) {
 
 // The links take 4 ms for each resumed wait, so all of them need longer than the TTL.
 func TestResumedWaitsDoNotDelayKeepalives(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withFaults(t, func(t *testing.T, f *faultTest) {
 		const waits = 1500

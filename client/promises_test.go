@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // A holder that is cut off from the cluster stops believing before the cluster grants the lock again, whatever the clocks' rates within what is tolerated, and without hearing from
 // anybody.
 func TestS04_S31_ACutOffHolderStopsBeforeTheNextBegins(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for seed := range uint64(12) {
 		synctest.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/clienttest"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestReleaseLaterSharesAnEntryWithTheNextAcquire(t *testing.T) {
@@ -41,6 +42,7 @@ func TestReleaseLaterSharesAnEntryWithTheNextAcquire(t *testing.T) {
 
 // Each goroutine has its own lock and only tries it, so a lost or overtaken release makes it fail.
 func TestReleaseLaterSurvivesFailovers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startServedFor(t, checkUser)
@@ -123,6 +125,7 @@ func TestReleaseLaterOutlivesItsNode(t *testing.T) {
 }
 
 func TestBurstOfReleaseLaterDoesNotFillTheReplyWindow(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const locks, callers = command.MaxRememberedResults + 512, 256

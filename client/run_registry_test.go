@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestCloseWithoutADeadlineReturnsInsideACancelledElection(t *testing.T) {
@@ -34,6 +35,7 @@ func TestCloseWithoutADeadlineReturnsInsideACancelledElection(t *testing.T) {
 }
 
 func TestCloseWaitsForASlowElection(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ work, deadline time.Duration }{
 		{3 * time.Second, 0}, {29 * time.Second, 0}, {5 * time.Minute, 6 * time.Minute},

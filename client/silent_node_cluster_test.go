@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // atLeader returns a client with default options that is connected to the leader, and the leader.
@@ -110,6 +111,7 @@ func TestCallsLeaveFollowerThatIsNotReady(t *testing.T) {
 }
 
 func TestSlowLinkMovesNoClient(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for _, delay := range []time.Duration{100 * ms, 400 * ms, time.Second} {

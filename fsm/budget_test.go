@@ -9,9 +9,11 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, c := range libraryCases {
 		t.Run(c.name, func(t *testing.T) {
@@ -36,6 +38,7 @@ func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
 
 // Nodes of different builds must stop a request at the same point.
 func TestEffortsOfVersion8ArePinned(t *testing.T) {
+	testsize.Slow(t)
 	var efforts strings.Builder
 	note := func(name string, prepare func(*testLog) command.Op) {
 		l := atVersion(t, 8)
@@ -158,6 +161,7 @@ func TestReadsOutsideLogAreMetered(t *testing.T) {
 }
 
 func TestEveryReplyObeysTheReplyLimit(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	l := raised(t)
 	large := strings.Repeat("v", 64_000)

@@ -295,6 +295,7 @@ func (h *lockHistory) checkCircle(reply command.Reply, refused plainAcquire) {
 }
 
 func TestDeadlocksAreThoseOfTheNaiveTwin(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	histories := testsize.Pick(500, 10_000)
 	classes := map[string]int{}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // worstCaseRules are the versions at which the worst cases run: the first one that bounds work, and
@@ -24,6 +25,7 @@ var worstCaseRules = []struct {
 // TestSomeWorstCasesDoBoundedWork is a sample of TestWorstCasesDoBoundedWork, with a command that
 // finishes, one that is stopped and one that defers work.
 func TestSomeWorstCasesDoBoundedWork(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	sample := []string{
 		"transaction of 1,024 scripts", "script of SET, then an endless loop", "end of 10,000 readers",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // checkHistory checks that the rows and the index by name agree.
@@ -39,6 +40,7 @@ func addPast(s *state, name string) (evicted uint64) {
 // Eviction order must survive a rollback, and a restore from a snapshot that was written while the
 // history changed.
 func TestFullHistoryEvictsOldestRow(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	m, restored := newMachine(), newMachine()
 	s := m.state

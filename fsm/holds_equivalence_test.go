@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 var twinNames = []string{"a", "b", "c"}
@@ -328,6 +329,7 @@ func (d *holdSteps) drawTarget(s *holdStep) {
 // Many commands on native holds in one entry do what the same commands do one at a time, and both do what the naive twin says: the same answers, and on each name the same
 // holders, kept places and waiters.
 func TestHoldsOfAnEntryEqualTheTwins(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	classes := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {

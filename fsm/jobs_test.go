@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 const testKeep = 60_000
@@ -548,6 +549,7 @@ func measureJobs(t testing.TB, count int, run command.JobRun) (estimate, heap in
 }
 
 func TestEstimateOfMarksMatchesHeap(t *testing.T) {
+	testsize.Slow(t)
 	for _, run := range []command.JobRun{tickRun("t"), periodRun(1000)} {
 		estimate, heap := measureJobs(t, 20_000, run)
 		if estimate > 200 || heap > estimate*11/10 || heap < estimate*6/10 {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/internal/testkit/testversion"
 )
 
@@ -51,6 +52,7 @@ func (l *testLog) rejectLowering(commands []command.Command) {
 }
 
 func TestSafetyAtReleasedVersions(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	testversion.RunSafetyTests(t, NewestVersion)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // manyLocks has the ways to take lock number i.
@@ -39,6 +40,7 @@ func (l *benchLog) take(tb testing.TB, first, count int, op func(i int) command.
 }
 
 func TestHeapPerLock(t *testing.T) {
+	testsize.Slow(t)
 	locks := 100_000
 	if os.Getenv("COORDD_TEST_FULL") != "" && !testing.Short() {
 		locks = 1_000_000

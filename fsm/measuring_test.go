@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func withSharedHolders(l *testLog, n int) *testLog {
@@ -40,6 +41,7 @@ func hiddenLoop(l *testLog, setup, statement string, rounds int) command.Op {
 }
 
 func TestBudgetBoundsWorkThatHandlersDoNotCount(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, c := range hiddenWork {
 		l := raised(t)
@@ -54,6 +56,7 @@ func TestBudgetBoundsWorkThatHandlersDoNotCount(t *testing.T) {
 
 // Whatever size of these requests fits the budget of version 8 must still fit.
 func TestMeasuringDoesNotRaiseEffortOfLockLibraries(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, c := range slices.Concat(libraryCases, sizeCases) {
 		old, l := atVersion(t, versions.Capacity), raised(t)

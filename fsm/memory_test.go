@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func liveHeap() int64 {
@@ -20,6 +21,7 @@ func liveHeap() int64 {
 
 // The estimate tracks the real heap size for every type of data.
 func TestMemoryEstimateMatchesHeap(t *testing.T) {
+	testsize.Slow(t)
 	fills := map[string]func(string, command.Credentials) command.Op{
 		"large values": func(text string, _ command.Credentials) command.Op {
 			return command.Set{Name: name(text), Value: make([]byte, 60_000)}

@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/fsm/script"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/internal/testkit/testversion"
 )
 
@@ -118,6 +119,7 @@ func matches(answer, want string) bool {
 
 // No Redis command changes a name that is native, in whatever way it is; each cell of the table, alone, in a transaction and in a script (safety case S11).
 func TestS11_EveryRedisWriteAgainstEveryNativeState(t *testing.T) {
+	testsize.Slow(t)
 	testversion.Require(t, versions.Capacity)
 	t.Parallel()
 	covered := map[string]bool{}

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func newPolicyWorld(
@@ -221,6 +222,7 @@ func TestPolicyIsCheckedAndCompared(t *testing.T) {
 // The checks of TestPoolsWhateverHappens hold with warm hand-overs and balancing by load, a
 // restored machine makes the same decisions, and moves limits the preparations.
 func TestPoolsWithPolicyKeepInvariants(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		policies := rapid.SampledFrom([]command.PoolPolicy{

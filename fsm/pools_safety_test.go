@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -468,6 +469,7 @@ func TestPoolsRefuse(t *testing.T) {
 
 // A pool has at most so many workers, a session is a member so often, and there are so many pools and partitions.
 func TestPoolLimits(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	w := newWorld(t, t, 4, command.PoolSettings{Drain: 100, Debounce: 60_000})
 	opened := w.seal(command.SessionOpen{TTLMilliseconds: 1_000_000})[0]

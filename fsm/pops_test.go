@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // pops checks the indexes of the blocking pops, and that no pop waits for a key with elements.
@@ -153,6 +154,7 @@ func TestDiscardedMemberGoesToNextPop(t *testing.T) {
 
 // Every pushed item is delivered once or is still in a list, whatever happens to the waiters.
 func TestBlockingPopsConserveItems(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(100) {
 		l, random := raised(t), rand.New(rand.NewPCG(seed, 1))
 		key := func() string { return fmt.Sprint("q", random.IntN(3)) }

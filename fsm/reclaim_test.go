@@ -8,9 +8,11 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestGarbageDoesNotAccumulate(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, source := range []string{
 		"redis.call('SUNIONSTORE', 'copy', 'source')",
@@ -73,6 +75,7 @@ func TestHistoryIsBoundedInBytes(t *testing.T) {
 }
 
 func TestLargeRequestsLeaveNoScratchMemory(t *testing.T) {
+	testsize.Slow(t)
 	const n = 40_000
 	l := raised(t)
 	before := liveHeap()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // snapshotAtVersion returns a small snapshot of a pool that claims to have a machine version.
@@ -109,6 +110,7 @@ func TestSnapshotOfNewerVersionMayHaveLongerRows(t *testing.T) {
 }
 
 func TestDamagedSnapshotIsNeverCalledNewer(t *testing.T) {
+	testsize.Slow(t)
 	current := encodeSnapshot(t, snapshotAtVersion(t, NewestVersion))
 	extended := snapshotAtVersion(t, NewestVersion)
 	extended.tables = append(extended.tables, tableOfRows(200, []byte("row")))

@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/internal/testkit/swarm"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 var (
@@ -43,6 +44,7 @@ const (
 // serves concurrent reads, writes snapshots and installs them. Run it with -race. It measures
 // allocations, so it must not be parallel.
 func TestSwarm(t *testing.T) {
+	testsize.Slow(t)
 	first, start := *swarmFirst, time.Now()
 	if first == 0 {
 		first = uint64(rand.Uint32())

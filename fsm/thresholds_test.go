@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 const treeNode = 31 // keys in a full node of package ordered
@@ -74,6 +75,7 @@ var thresholdEnds = []func(s *scenario){
 // At every threshold, a machine agrees with one restored from its snapshot, its tables are
 // consistent, and no row is left after everything has expired.
 func TestInvariantsAtEveryThreshold(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for what, fill := range thresholdFills {
 		t.Run(what, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport"
@@ -157,6 +158,7 @@ func TestSurveyShowsHostAndZoneWithoutGossip(t *testing.T) {
 // The new node is lost again as soon as the leader has proposed a step. The two other voters must
 // still be a majority.
 func TestAutoReplaceSurvivesLossAfterEachStep(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	skipAddressChangeUnderRace(t)
 	for name, reached := range map[string]func(m transport.Member, oldID, newID string) bool{

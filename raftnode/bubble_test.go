@@ -65,6 +65,7 @@ func TestIsolatedLeaderGrantsNothing(t *testing.T) {
 
 // An hour of leases: they end when they should, also across leader changes, and nobody's ends early.
 func TestAnHourOfLeases(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	// Longer timeouts only make the hour cheaper to simulate.
 	slower := func(_ int, config *raftnode.Config) {

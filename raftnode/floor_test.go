@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/internal/upgrade"
@@ -50,6 +51,7 @@ func expectFloor(t *testing.T, c *clustertest.Cluster, nodes ...int) {
 }
 
 func TestNodeWaitsForPinnedMember(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, agreed := oldCluster(t, upgrade.Floor-1)
@@ -93,6 +95,7 @@ func TestNodeWaitsForPinnedMember(t *testing.T) {
 }
 
 func TestOldDataIsServedWithoutLostMember(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, version := range []uint32{fsm.OldestVersion, upgrade.Floor - 1} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/store"
@@ -55,6 +56,7 @@ var parts = map[store.Kind][]string{
 }
 
 func TestMissingOrStaleStorePreventsStart(t *testing.T) {
+	testsize.Slow(t)
 	for kind, names := range parts {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
@@ -91,6 +92,7 @@ func checkMinimumTime(
 }
 
 func TestS38_OutageCountsAgainstMinimumTime(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, disturb := range disturbances {
 		for _, outage := range []time.Duration{600 * time.Millisecond, 6 * time.Second, time.Minute} {
@@ -104,6 +106,7 @@ func TestS38_OutageCountsAgainstMinimumTime(t *testing.T) {
 }
 
 func TestS27_WallClockJumpDoesNotEndMinimumTime(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const outage = 6 * time.Second
 	for name, disturb := range disturbances {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -43,6 +44,7 @@ func crashLeader(c *clustertest.Cluster) (old int, took time.Duration) {
 // The test therefore judges most failovers and not all. Raft alone is never this fast, because its
 // leader also waits 100 ms for the clock of the old one.
 func TestSilentLeaderIsReplacedAfterOneElectionTimeout(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, nodes := range []int{3, 5} {
 		for _, timeout := range []time.Duration{defaultElectionTimeout, 3 * time.Second} {
@@ -171,6 +173,7 @@ func TestDisableEarlyElectionLeavesFailoverToRaft(t *testing.T) {
 // Nodes 0 and 1 fall silent whenever they lead. Raft's random timer decides a few elections,
 // so the test judges most trials and not all.
 func TestTwoWeakNodesDoNotKeepReplacingEachOther(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, nodes := range []int{3, 5} {
 		var slow int
@@ -211,6 +214,7 @@ func silenceLeader(c *clustertest.Cluster) {
 // Only node 0 is killed, whenever silences have made it the leader. The other two nodes therefore
 // never restart, and would keep doubling their backoff for crashes.
 func TestCrashesBetweenSilencesAreHandledAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		for round := range 20 {

@@ -47,6 +47,7 @@ func (c narrowConn) Write(data []byte) (written int, err error) {
 
 // A node that was away gets the entries that it missed, however large they are and narrow its link.
 func TestFollowerCatchesUpOverSlowLink(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, megabits := range []float64{100, 20, 5} {
 		testsize.Sample(t, fmt.Sprint(megabits, " Mbit a second"), func(t *testing.T) {

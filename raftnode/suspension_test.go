@@ -73,6 +73,7 @@ func wantSuspended(t *testing.T, c *clustertest.Cluster, nodes ...int) {
 }
 
 func TestCopyIsSuspendedAndOriginalServes(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, size := range []int{1, 3} {
 		testsize.Sample(t, fmt.Sprint(size, " nodes"), func(t *testing.T) {
@@ -130,6 +131,7 @@ func TestCopyAndMinorityOfOriginalDoNotStopEachOther(t *testing.T) {
 }
 
 func TestOneOfTwoCopiesIsSuspended(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		replace [2]bool

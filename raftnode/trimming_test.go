@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -34,6 +35,7 @@ func TestSlowEntriesTriggerSnapshot(t *testing.T) {
 // The snapshot takes eight seconds to send. Meanwhile the leader takes a new one every second or
 // two, and would keep only one second of entries.
 func TestFollowerOnSlowLinkCatchesUpWithBusyLeader(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		threshold uint64

@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/advice"
 	"github.com/coordd/coordd/internal/freeport"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/gossip"
 	"github.com/coordd/coordd/raftnode/store"
@@ -130,6 +131,7 @@ func TestClusterFoundedWithVotersGrantsNothingForAMinute(t *testing.T) {
 }
 
 func TestSixEmptyNodesSplitThreeAndThree(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	split := func(g *instances, change func(string, ...string)) {
 		for _, host := range g.hosts[:3] {
@@ -182,6 +184,7 @@ func TestNodeThatHasSeenAClusterFoundsNone(t *testing.T) {
 }
 
 func TestFoundersWaitForSilentAddress(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, voters := range []int{0, 3} {
 		for _, founders := range []string{"a", "abc"} {

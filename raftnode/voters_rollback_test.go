@@ -73,6 +73,7 @@ func TestS34_OlderCopyStopsWithVoters(t *testing.T) {
 
 // A restored machine usually has a new address, which the witnesses refuse at first.
 func TestS34_OlderCopyStopsAtNewAddress(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	skipAddressChangeUnderRace(t)
 	for name, options := range map[string]clustertest.Options{
@@ -183,6 +184,7 @@ func rollBackTo(t *testing.T, c *clustertest.Cluster, node int, path string, ide
 
 // After two deploys, no node has a record of the two former voters.
 func TestS34_OlderCopiesOfTwoVotersDoNotDisturbTheCluster(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, cutOff := range []bool{false, true} {
 		t.Run(fmt.Sprint("start out of reach=", cutOff), func(t *testing.T) {

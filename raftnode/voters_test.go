@@ -18,6 +18,7 @@ import (
 )
 
 func TestVotersReplaceEachDeadLeader(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for range 4 { // the next one dies as soon as the replacement is ready
@@ -31,6 +32,7 @@ func TestVotersReplaceEachDeadLeader(t *testing.T) {
 }
 
 func TestVotersSurviveDeployThatStopsAllAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for range 2 {
@@ -48,6 +50,7 @@ func TestVotersSurviveDeployThatStopsAllAtOnce(t *testing.T) {
 }
 
 func TestVotersWaitForSparesThatStartAfterTheSignal(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, handoverTimeout(110*time.Second), func(t *testing.T, c *clustertest.Cluster) {
 		wait := beginStop(c, 0, 1, 2)
@@ -76,6 +79,7 @@ func (s slowStart) ApplyBatch(logs []*raft.Log) []any {
 }
 
 func TestVoterWaitsForSlowSpareUpToItsLimit(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const catchUp = 40 * time.Second
 	for _, test := range []struct{ limit, took time.Duration }{
@@ -127,6 +131,7 @@ func TestHandOverLeavesTimeBeforeTheDeadline(t *testing.T) {
 }
 
 func TestVoterWithoutSpareStopsAtOnceAndKeepsItsVote(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
@@ -155,6 +160,7 @@ func TestVoterWithoutSpareStopsAtOnceAndKeepsItsVote(t *testing.T) {
 }
 
 func TestStoppingVoterOutlastsShortOutage(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, promoted := range map[string]bool{"silent spare": false, "promoted spare": true} {
 		t.Run(name, func(t *testing.T) {
@@ -188,6 +194,7 @@ func TestStoppingVoterOutlastsShortOutage(t *testing.T) {
 }
 
 func TestWholeClusterWithSparesRestartsFromItsDisks(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		addReady(c, 2)
@@ -206,6 +213,7 @@ func TestWholeClusterWithSparesRestartsFromItsDisks(t *testing.T) {
 }
 
 func TestVotersChangeNothingWithoutQuorum(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		addReady(c, 2)
@@ -224,6 +232,7 @@ func TestVotersChangeNothingWithoutQuorum(t *testing.T) {
 }
 
 func TestFormerMemberReturnsWithItsDisk(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		t.Run(fmt.Sprint("restart=", restart), func(t *testing.T) {
@@ -251,6 +260,7 @@ func TestFormerMemberReturnsWithItsDisk(t *testing.T) {
 }
 
 func TestNewNodeTakesTheAddressOfDeadVoter(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	skipAddressChangeUnderRace(t)
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
@@ -280,6 +290,7 @@ func (c crashAtConfiguration) ApplyBatch(logs []*raft.Log) []any {
 
 // The leader crashes when it has committed the first, second, ... change of a deploy.
 func TestNewLeaderFinishesHalfDoneChanges(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for changes := int32(1); changes <= 5; changes++ {
 		testsize.Sample(t, fmt.Sprint("after ", changes), func(t *testing.T) {
@@ -319,6 +330,7 @@ func TestNewLeaderFinishesHalfDoneChanges(t *testing.T) {
 }
 
 func TestMixedVotersSettle(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	settings := []int{3, 5, 0, 3, 0, 3}
 	configure := func(i int, config *raftnode.Config) { config.Voters = settings[i] }
@@ -362,6 +374,7 @@ func TestMixedVotersSettle(t *testing.T) {
 }
 
 func TestRemoveRefusesRunningNodeWithVoters(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		leader, follower := c.AwaitLeader(-1), c.Follower()
@@ -381,6 +394,7 @@ func TestRemoveRefusesRunningNodeWithVoters(t *testing.T) {
 }
 
 func TestCrashingSpareDisplacesNoVoterAndBlocksNoJoin(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	skipAddressChangeUnderRace(t)
 	withVoters(t, nil, func(t *testing.T, c *clustertest.Cluster) {
@@ -408,6 +422,7 @@ func TestCrashingSpareDisplacesNoVoterAndBlocksNoJoin(t *testing.T) {
 // The leader crashes as soon as a member has heard of the change of its own vote, which is sooner
 // than the other voters would if all were told at once.
 func TestCrashDuringChangeOfVoteLeavesAQuorum(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, change := range []string{"promotion", "demotion"} {
 		t.Run(change, func(t *testing.T) {
@@ -460,6 +475,7 @@ func (l lagging) ApplyBatch(logs []*raft.Log) []any {
 }
 
 func TestSpareThatNeverCatchesUpIsPassedOver(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var lag atomic.Int64
 	configure := func(i int, config *raftnode.Config) {

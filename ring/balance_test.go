@@ -10,6 +10,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"pgregory.net/rapid"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func tableOfWorkers(t *testing.T, workers, partitions int) *Table {
@@ -293,6 +295,7 @@ func BenchmarkBalanceLargestTable(b *testing.B) {
 // Once the pool is level, they may move something only in the rare run that leaves a worker right
 // at the tolerance.
 func TestBalanceRestsUnderNoisyReports(t *testing.T) {
+	testsize.Slow(t)
 	const partitions, requests = 4096, 1000 // per worker and report
 	for _, workers := range []int{8, 50} {
 		for _, s := range []float64{1.01, 1.2} {

@@ -41,6 +41,7 @@ func liveHeap() int {
 
 // A flood of one class fills every limit. It displaces nothing of another class.
 func TestMemoryIsBounded(t *testing.T) {
+	testsize.Slow(t)
 	for name, size := range map[string]struct{ names, nameBytes, valueBytes int }{
 		"many names": {testsize.Pick(300_000, 10_000_000), 10, 32},
 		"long names": {testsize.Pick(25_000, 200_000), command.MaxNameBytes - 20, command.MaxValueBytes},
@@ -87,6 +88,7 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestMemoryIsBoundedWithManyClasses(t *testing.T) {
+	testsize.Slow(t)
 	holds, before := &Holds{Origins: new(Origins)}, liveHeap()
 	names := testsize.Pick(100_000, 10_000_000)
 	for i := range names {

@@ -316,6 +316,7 @@ func (s *story) judge(counts *storyCounts) {
 // An overlap is reported, or the answer does not say that all was well at that time. Nothing is
 // reported without a late holder, except for the cases that docs/overruns.md lists.
 func TestGeneratedStories(t *testing.T) {
+	testsize.Slow(t)
 	var counts storyCounts
 	for seed := range uint64(testsize.Pick(250, 5000)) {
 		s := newStory(t, seed)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/internal/testkit/crashpoints"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/datadir"
 )
 
@@ -75,6 +76,7 @@ func checkReseeded(path string, finished bool) error {
 }
 
 func TestCrashPointsOfReseed(t *testing.T) {
+	testsize.Slow(t)
 	if name, dir, ok := crashpoints.Workload(); ok {
 		path := filepath.Join(dir, "data")
 		if name == "first" {

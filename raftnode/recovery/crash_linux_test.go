@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/testkit/crashpoints"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/raftnode/store"
 )
@@ -73,6 +74,7 @@ func checkRestored(dir string, kind store.Kind, notes []string) (err error) {
 }
 
 func TestCrashPointsOfRestoreAndFirstStart(t *testing.T) {
+	testsize.Slow(t)
 	for _, kind := range []store.Kind{store.Bolt, store.WAL} {
 		t.Run(string(kind), func(t *testing.T) {
 			if _, dir, ok := crashpoints.Workload(); ok {

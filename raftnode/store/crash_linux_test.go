@@ -319,6 +319,7 @@ func runCrashWorkload(t *testing.T, kind Kind, workload, dir string) {
 }
 
 func TestCrashPoints(t *testing.T) {
+	testsize.Slow(t)
 	onEachKind(t, func(t *testing.T, kind Kind) {
 		if workload, dir, ok := crashpoints.Workload(); ok {
 			runCrashWorkload(t, kind, workload, dir)
@@ -345,6 +346,7 @@ func TestCrashPoints(t *testing.T) {
 // stores. Whatever the second process read must be durable, because Raft acknowledges it without
 // writing it again.
 func TestCrashPointsOfRestart(t *testing.T) {
+	testsize.Slow(t)
 	onEachKind(t, func(t *testing.T, kind Kind) {
 		if workload, dir, ok := crashpoints.Workload(); ok {
 			runCrashWorkload(t, kind, workload, dir)

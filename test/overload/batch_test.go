@@ -5,9 +5,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestMultiLockBatchDoesNotStarveSmallerCalls(t *testing.T) {
+	testsize.Slow(t)
 	for names, perSecond := range map[int]float64{1: 300, 30: 50} {
 		t.Run(fmt.Sprint(names, " names"), func(t *testing.T) {
 			t.Parallel()
@@ -45,6 +48,7 @@ func TestMultiLockBatchDoesNotStarveSmallerCalls(t *testing.T) {
 }
 
 func TestPeakOfMultiLocksOfAllSizesKeepsUsefulWork(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, setup{

@@ -7,9 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestLargeReadsAloneCauseNoSignal(t *testing.T) {
+	testsize.Slow(t)
 	for name, test := range map[string]struct {
 		writers, maxConnections int
 		jobsPerSecond           float64

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // A job with several names loads the log like as many plain ones, and costs the test less.
@@ -26,6 +28,7 @@ var bottlenecks = map[string]struct {
 }
 
 func TestPeakKeepsUsefulWorkAndEnds(t *testing.T) {
+	testsize.Slow(t)
 	for name, test := range bottlenecks {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -56,6 +59,7 @@ func TestPeakKeepsUsefulWorkAndEnds(t *testing.T) {
 }
 
 func TestSlowClusterIsNotTakenForOverloaded(t *testing.T) {
+	testsize.Slow(t)
 	for name, test := range bottlenecks {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

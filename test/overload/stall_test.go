@@ -5,9 +5,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 func TestOneLongSyncCausesNoSignal(t *testing.T) {
+	testsize.Slow(t)
 	for _, name := range []string{"slow syncs", "slow syncs and one client"} {
 		for _, stall := range []time.Duration{500 * time.Millisecond, 1200 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, "/", stall), func(t *testing.T) {

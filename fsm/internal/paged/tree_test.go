@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // testKey is the first four bytes of a test row.
@@ -135,6 +137,7 @@ func randomValue(random *rand.Rand) string {
 // Each round grows the tree and empties it again, in rising, falling or random order. Frozen
 // copies and the bytes of old rows must stay as they were.
 func TestTreeEqualsModel(t *testing.T) {
+	testsize.Slow(t)
 	for seed, size := range []int{1, 61, 200, 5000, 5000, 5000, 30_000, 30_000, 160_000} {
 		if size > 30_000 && testing.Short() {
 			continue

@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // written is a connection that keeps what is written.
@@ -54,6 +56,7 @@ func TestRequestsComeTwiceAndNothingElseDoes(t *testing.T) {
 
 // The frames are those that package peer writes: if they changed, nothing would come twice any more, and this test would say so.
 func TestAPlayInWhichEverythingForwardedComesTwice(t *testing.T) {
+	testsize.Slow(t)
 	report := Play(t, 11, Options{Twice: true})
 	for _, violation := range append(report.Violations, report.Undecided...) {
 		t.Error(violation)

@@ -46,6 +46,7 @@ func TestOneSeed(t *testing.T) {
 
 // A bounded number of seeds, on the unchanged runtime.
 func TestSeeds(t *testing.T) {
+	testsize.Slow(t)
 	last := uint64(testsize.Pick(2, 6))
 	if testing.Short() {
 		last = 2
@@ -74,6 +75,7 @@ func TestSeeds(t *testing.T) {
 }
 
 func TestVotersSeeds(t *testing.T) {
+	testsize.Slow(t)
 	changes := 0
 	for n := range uint64(testsize.Pick(2, 6)) {
 		seed := FirstVotersSeed + 1 + n

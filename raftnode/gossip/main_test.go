@@ -1,0 +1,12 @@
+package gossip
+
+import (
+	"testing"
+
+	"github.com/coordd/coordd/internal/testkit/testsize"
+)
+
+func TestMain(m *testing.M) {
+	testsize.RaiseParallelism()
+	m.Run()
+}
