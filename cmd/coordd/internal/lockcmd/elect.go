@@ -29,8 +29,9 @@ var ElectCommand = options.Command{
 	},
 	Details: `Waits to become the leader, in order of arrival. With a command, runs it while
 leading, as coordd lock does: with the same variables and exit codes, and the same guarantee that
-it has exited before another candidate leads. Without a command, prints a line for each change of
-leader, and leads until Ctrl-C, which resigns.
+it has exited before another candidate leads. Unlike coordd lock, it also stops the command's
+daemons when it is stopped or killed. Without a command, prints a line for each change of leader,
+and leads until Ctrl-C, which resigns.
 
 observe shows the leader without being a candidate. --value is published with the leadership,
 such as an address. --as is this candidate's name.
@@ -144,6 +145,7 @@ func (r *electRequest) run(ctx context.Context, action string, words, arguments 
 		return leading, leading.environment(os.Environ()), nil
 	}
 	job := r.tenure.newJob(path, r.command)
+	job.IsService = true
 	return RunUnderLock(r.Env, ElectCommand.Name, arguments, r.tenure.Restart, job,
 		r.tenure.RetryOutages(r.Env, take))
 }

@@ -36,8 +36,9 @@ environment variables:
 If the lock is lost, because the cluster is unreachable or an operator revoked it, the command
 and its descendants get SIGTERM, and SIGKILL after the grace period. All have exited before
 another client can get the lock, even if coordd itself is killed. Processes that outlive the
-command are stopped before the lock is released; only a command that ends by itself may leave a
-daemon. A set-user-ID command such as sudo is refused: write sudo coordd lock instead.
+command are stopped before the lock is released. A daemon survives the command's own exit and a
+cancellation, so run a service with coordd elect. A set-user-ID command such as sudo is refused:
+write sudo coordd lock instead.
 
 With --tick or --period, a scheduled job succeeds once among all machines and retries. Exit code 0
 marks the run as done, unless the lock was lost or the command was asked to end. The command must

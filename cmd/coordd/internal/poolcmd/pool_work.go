@@ -76,7 +76,7 @@ func runPoolWork(env *cli.Env, arguments []string) error {
 	take := func(ctx context.Context) (underlock.Lock, []string, error) { return r.join(ctx, env) }
 	job := underlock.Job{
 		Path: path, Arguments: r.command, Schedule: r.tenure.Schedule(),
-		Subject: underlock.SubjectMembership,
+		Subject: underlock.SubjectMembership, IsService: true,
 	}
 	return lockcmd.RunUnderLock(env, Command.Name, append([]string{"work"}, arguments...),
 		r.tenure.Restart, job, r.tenure.RetryOutages(env, take))

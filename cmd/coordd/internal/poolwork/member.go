@@ -192,6 +192,16 @@ func (m *Member) Drain() bool {
 // Finished implements underlock.Piped.
 func (m *Member) Finished() bool { return m.finished.Load() }
 
+// Dismissed implements underlock.Piped.
+func (m *Member) Dismissed() bool {
+	select {
+	case <-m.worker.Done():
+		return true
+	default:
+		return false
+	}
+}
+
 // Credentials let the next membership take this one over. Call it only after Release.
 func (m *Member) Credentials() client.Credentials { return m.worker.Credentials() }
 

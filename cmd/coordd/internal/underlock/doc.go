@@ -9,7 +9,7 @@
 // notices which death, and what is left uncovered.
 //
 // What has to be gone is the family ([family]): the command's process group and, on Linux, all its
-// descendants. Daemons are the exception, unless the lock is lost; DESIGN.md has the rule.
+// descendants. DESIGN.md says when daemons are spared.
 //
 // The package knows no cluster. A [Lock] is whatever can say how long it is certainly held.
 package underlock

@@ -18,6 +18,10 @@ type Job struct {
 	// runner has sent one to each process. It counts from the command's exit, is at least
 	// Schedule.Grace, and does not apply to a Piped lock.
 	StopTimeout time.Duration
+
+	// IsService is set if a successor starts the same processes, as a leader's or a worker's does.
+	// Daemons then survive only if the command ends by itself.
+	IsService bool
 }
 
 // Take takes the lock, and returns it with what the command is to find in its environment, as NAME=value. It returns soon after ctx ends.

@@ -165,7 +165,10 @@ func (k *Keeper) begin(lock Lock, environment []string) (*watch, error) {
 		return nil, &StartError{k.job.Path, err}
 	}
 	say(k.link, toldGroup, pid)
-	return &watch{Keeper: k, lock: lock, command: pid, changes: changes, family: family{group: pid, root: os.Getpid()}}, nil
+	return &watch{
+		Keeper: k, lock: lock, command: pid, changes: changes,
+		family: family{group: pid, root: os.Getpid(), isService: k.job.IsService},
+	}, nil
 }
 
 var errUnrenewed = errors.New("it could not be renewed in time")

@@ -17,6 +17,10 @@ type Piped interface {
 	// period, it is stopped as after a loss, but its exit code is kept.
 	Finished() bool
 
+	// Dismissed reports that the Lock has ended the command's work, and so closes its input. An exit
+	// after that is not the command's own choice.
+	Dismissed() bool
+
 	// Crashed is called before Release if the command has failed without being asked to end.
 	Crashed()
 }

@@ -28,6 +28,12 @@ func drains(lock Lock) bool {
 	return is && piped.Drain()
 }
 
+// isDismissed reports whether the lock has told the command to exit.
+func isDismissed(lock Lock) bool {
+	piped, is := lock.(Piped)
+	return is && piped.Dismissed()
+}
+
 // reportCrash is called when the command has exited. A service manager may send SIGTERM to all
 // processes at once, so that signal is no crash even if the keeper has not seen it yet.
 func (w *watch) reportCrash() {

@@ -78,7 +78,10 @@ func keeperRole(arguments []string) int {
 		return 127
 	}
 	stopTimeout := (&job{folder: folder}).moment(stopTimeoutFile)
-	run := Job{Path: path, Arguments: command, Schedule: schedule, StopTimeout: stopTimeout}
+	run := Job{
+		Path: path, Arguments: command, Schedule: schedule, StopTimeout: stopTimeout,
+		IsService: exists(filepath.Join(folder, serviceFile)),
+	}
 	code, err := keeper.Keep(run, func(ctx context.Context) (Lock, []string, error) {
 		if strings.HasSuffix(folder, "queue") {
 			<-ctx.Done()

@@ -71,26 +71,28 @@ func (f *family) classifySessions() {
 		return
 	}
 	belongs := func(session int) bool {
-		_, known := f.steps[session]
-		return known || session == t.session
+		s, known := f.steps[session]
+		return known && !s.isDetached || session == t.session
 	}
 	steps, daemons := map[int]step{}, map[int]bool{}
 	for _, one := range t.processes {
-		switch {
-		case one.session == t.session:
-		case !t.leadsTo(one.session, belongs):
-			daemons[one.session] = true
-		default:
-			s := steps[one.session]
-			parent, hasParent := t.parents[one.session]
-			s.parent = parent.member
-			s.isOurs = s.isOurs || f.steps[one.session].isOurs ||
-				one.pid == one.session && maySignal(one.pid)
-			if !one.handlesTerm || hasParent && !parent.handlesTerm {
-				s.unreached = append(s.unreached, one.member)
-			}
-			steps[one.session] = s
+		if one.session == t.session {
+			continue
 		}
+		isDetached := !t.leadsTo(one.session, belongs)
+		if isDetached && !f.isService {
+			daemons[one.session] = true
+			continue
+		}
+		s := steps[one.session]
+		parent, hasParent := t.parents[one.session]
+		s.parent, s.isDetached = parent.member, isDetached
+		s.isOurs = s.isOurs || f.steps[one.session].isOurs ||
+			!isDetached && one.pid == one.session && maySignal(one.pid)
+		if !one.handlesTerm || hasParent && !parent.handlesTerm || !hasParent && isDetached {
+			s.unreached = append(s.unreached, one.member)
+		}
+		steps[one.session] = s
 	}
 	f.steps, f.daemons = steps, daemons
 }

@@ -13,8 +13,11 @@ type step struct {
 	// isOurs is set if coordd may signal the session's leader. The job then includes the processes
 	// in it that coordd may not signal, even after the parent has exited.
 	isOurs bool
+	// isDetached is set for the daemon of a service. It is stopped like a step, but is never ours.
+	isDetached bool
 	// unreached has the processes that cannot have received SIGTERM from the parent as long as they
-	// run: they would die of it, or the parent dies of it before it can pass it on.
+	// run: they would die of it, the parent dies of it before it can pass it on, or they are a
+	// daemon, which has no parent in the job.
 	unreached []member
 }
 

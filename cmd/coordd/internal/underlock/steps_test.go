@@ -248,17 +248,29 @@ const asOtherUser = `sh -c 'echo $$ >"$0/pid"; exec setpriv --reuid=65534 sleep 
 // process of asOtherUser.
 func startUnprivileged(t *testing.T, script string) (*job, int) {
 	t.Helper()
+	forbidSignalsToOtherUsers(t)
+	j := startSteps(t, 0, script)
+	return j, j.awaitOtherUser()
+}
+
+// forbidSignalsToOtherUsers applies to the processes that the test starts afterwards.
+func forbidSignalsToOtherUsers(t *testing.T) {
+	t.Helper()
 	runtime.LockOSThread() // the changed thread ends with the test
 	if unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_KILL, 0, 0, 0) != nil {
 		t.Skip("only root can start a process of another user")
 	}
-	j := startSteps(t, 0, script)
+}
+
+// awaitOtherUser returns the process of asOtherUser, once it has changed its user.
+func (j *job) awaitOtherUser() int {
+	j.t.Helper()
 	pid := j.awaitPID()
-	await(t, "the change of user", func() bool {
+	await(j.t, "the change of user", func() bool {
 		name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
 		return string(name) == "sleep\n"
 	})
-	return j, pid
+	return pid
 }
 
 func TestDaemonOfAnotherUserNeverKeepsTheLock(t *testing.T) {
