@@ -13,9 +13,13 @@
 //
 // # What is promised
 //
-// Comparing tokens when a request arrives is not enough: the request of an older holder may be at work yet when that of a newer one is let in, and write after it. Therefore
-// [Marks] let in requests of one token at a time for each lock. A request with a newer token shuts out older ones at once, and waits until those that were let in have been answered.
-// So the work that handlers do is ordered by token, if it is over when the handler returns.
+// Comparing tokens when a request arrives is not enough, because a write of an older holder may
+// still be running. So a request with a newer token shuts out older ones at once, and waits until
+// their writes have been answered. Writes are therefore ordered by token, if each is over when its
+// handler returns.
+//
+// A newer token does not wait for older reads, so a holder that stops during a download blocks no
+// successor. Reads are GET, HEAD and OPTIONS requests; [Options.Writes] names those that write.
 //
 // A proxy waits until its upstream has finished the response or closed the connection. It cannot
 // see work that continues after that, or after the proxy itself has died. To order such work too,

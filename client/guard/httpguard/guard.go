@@ -37,6 +37,14 @@ type Options struct {
 	// write between a holder's read and its write.
 	Unguarded func(*http.Request) bool
 
+	// Writes reports which GET, HEAD and OPTIONS requests can change the resource. Requests with
+	// other methods always count as writes. A newer token waits for older writes, but not for reads.
+	// Writes does not decide which requests need a token.
+	//
+	// If it is nil, a WebSocket handshake counts as a write. So does a request for which Unguarded is
+	// set and returns false.
+	Writes func(*http.Request) bool
+
 	// Verify, if set, is asked before a request is let in; see [guard.Cluster]. It makes the rule "equals current", and keeps a client that invents a great token from shutting out everybody else.
 	Verify guard.Verify
 
@@ -44,7 +52,7 @@ type Options struct {
 	// means that bodies are passed on as they come, which gives this up.
 	MaxBodyBytes int64
 
-	// MaxWait bounds how long a request waits until those with older tokens have been answered.
+	// MaxWait bounds how long a request waits for writes with older tokens.
 	MaxWait time.Duration
 }
 
@@ -116,20 +124,44 @@ func (g *Guard) needsToken(request *http.Request) bool {
 	return !g.options.Unguarded(request)
 }
 
-// Wrap guards a handler. What the handler does must be over when it returns. With
-// [BreakableMarks] it should also stop when the request's context ends, as handlers do.
+// isWrite reports whether newer tokens must wait for a request.
+func (g *Guard) isWrite(request *http.Request) bool {
+	switch {
+	case !Reads(request):
+		return true
+	case g.options.Writes != nil:
+		return g.options.Writes(request)
+	case strings.EqualFold(request.Header.Get("Upgrade"), "websocket"):
+		return true // the method says nothing about the messages that follow
+	}
+	return g.options.Unguarded != nil && !g.options.Unguarded(request)
+}
+
+// Wrap guards a handler. A write must be over when the handler returns. With [BreakableMarks] it
+// should also stop when the request's context ends, as handlers do.
+//
+// A read raises the mark and waits for older writes, but newer tokens do not wait for it. See
+// [Options.Writes] for a handler that writes on GET.
 func (g *Guard) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(writer http.ResponseWriter, request *http.Request) {
 		if len(request.Header.Values(TokenHeader)) == 0 && !g.needsToken(request) {
 			next.ServeHTTP(writer, request)
 			return
 		}
+		write := g.isWrite(request)
 		admitted, err := g.admit(writer, request)
 		if err != nil {
 			problemOf(err).write(writer)
 			return
 		}
-		admitted.serve(next, writer, request)
+		if write {
+			admitted.serve(next, writer, request)
+			return
+		}
+		// What a late holder reads does no harm, because its writes are refused. So a read needs no
+		// more protection, and an error that reports its loss does not matter.
+		_ = admitted.leave()
+		next.ServeHTTP(writer, request)
 	})
 }
 

@@ -91,27 +91,6 @@ func TestProxyAdmitsSuccessorWhenWriteHasEnded(t *testing.T) {
 	}
 }
 
-// A stopped holder keeps its connections open.
-func TestProxyEndsTheReadOfAStoppedHolder(t *testing.T) {
-	for _, upstream := range []slowUpstream{{}, {streams: true}} {
-		synctest.Test(t, func(t *testing.T) {
-			address := &url.URL{Scheme: "http", Host: "upstream"}
-			options := httpguard.ProxyOptions{Transport: upstream}
-			proxy, err := httpguard.NewProxy(address, guarded(t, httpguard.Options{}), options)
-			if err != nil {
-				t.Fatal(err)
-			}
-			read := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
-			httpguard.SetHeaders(read.Header, fence(t, "job", 33))
-			go proxy.ServeHTTP(httptest.NewRecorder(), read)
-			time.Sleep(30 * time.Second)
-			if status, _ := put(t, proxy, "34"); status != http.StatusOK {
-				t.Errorf("%+v: the successor got %d, want 200", upstream, status)
-			}
-		})
-	}
-}
-
 func TestProxyAdmitsSuccessorAfterClosedConnection(t *testing.T) {
 	upstream := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(httpguard.TokenHeader) == "33" {

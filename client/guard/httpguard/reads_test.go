@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,54 +63,119 @@ func (c stoppedClient) SetWriteDeadline(deadline time.Time) error {
 	return nil
 }
 
-func TestProxyEndsAReadThatItsHolderDoesNotReceive(t *testing.T) {
+func TestProxyTimeoutEndsAWriteThatItsHolderDoesNotReceive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := guarded(t, httpguard.Options{MaxWait: time.Hour})
+		proxy := proxyTo(t, g, httpguard.ProxyOptions{
+			Transport: slowUpstream{streams: true}, Timeout: 3 * time.Second,
+		})
+		client := stoppedClient{httptest.NewRecorder(), make(chan struct{})}
+		began := time.Now()
+		go proxy.ServeHTTP(client, formerRequest(t, http.MethodPut, "/"))
+		synctest.Wait()
+		status, _ := put(t, proxy, "34")
+		if waited := time.Since(began); status != http.StatusOK || waited != 4*time.Second {
+			t.Errorf("the successor got %d after %v, want 200 after 4s", status, waited)
+		}
+	})
+}
+
+func proxyTo(t *testing.T, g *httpguard.Guard, options httpguard.ProxyOptions) http.Handler {
+	t.Helper()
+	proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"}, g, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return proxy
+}
+
+// formerRequest returns a request with token 33.
+func formerRequest(t *testing.T, method, path string) *http.Request {
+	request := httptest.NewRequestWithContext(t.Context(), method, path, nil)
+	httpguard.SetHeaders(request.Header, fence(t, "job", 33))
+	return request
+}
+
+// eachSlowServer runs a test with Wrap and with the proxy. Both need a day for token 33.
+func eachSlowServer(t *testing.T, options httpguard.Options, test func(*testing.T, http.Handler)) {
+	options.MaxWait = 2 * day
+	t.Run("Wrap", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			slow := func(_ http.ResponseWriter, r *http.Request) {
+				if r.Header.Get(httpguard.TokenHeader) == "33" {
+					time.Sleep(day)
+				}
+			}
+			test(t, guarded(t, options).Wrap(http.HandlerFunc(slow)))
+		})
+	})
+	t.Run("proxy", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			test(t, proxyTo(t, guarded(t, options), httpguard.ProxyOptions{Transport: slowUpstream{}}))
+		})
+	})
+}
+
+func TestSuccessorWaitsOnlyForWrites(t *testing.T) {
 	never := func(*http.Request) bool { return false }
+	run := func(r *http.Request) bool { return r.URL.Path == "/run" }
+	type options = httpguard.Options
 	for name, c := range map[string]struct {
-		unguarded func(*http.Request) bool
-		timeout   time.Duration
-		admitted  time.Duration
+		options               options
+		method, path, upgrade string
+		waits                 time.Duration
 	}{
-		"by default":            {nil, 0, 31 * time.Second},
-		"with open reads":       {httpguard.Reads, 0, 31 * time.Second},
-		"with a longer timeout": {nil, 300 * time.Second, 301 * time.Second},
-		"a GET that may write":  {never, 3 * time.Second, 4 * time.Second},
+		"GET":                     {options{}, "GET", "/", "", 0},
+		"HEAD":                    {options{}, "HEAD", "/", "", 0},
+		"OPTIONS":                 {options{}, "OPTIONS", "/", "", 0},
+		"POST":                    {options{}, "POST", "/", "", day},
+		"GET that offers HTTP/2":  {options{}, "GET", "/", "h2c", 0},
+		"WebSocket":               {options{}, "GET", "/", "WebSocket", day},
+		"WebSocket that reads":    {options{Writes: never}, "GET", "/", "websocket", 0},
+		"GET in Unguarded":        {options{Unguarded: httpguard.Reads}, "GET", "/", "", 0},
+		"GET not in Unguarded":    {options{Unguarded: never}, "GET", "/", "", day},
+		"GET in Writes":           {options{Writes: run}, "GET", "/run", "", day},
+		"GET not in Writes":       {options{Writes: run}, "GET", "/", "", 0},
+		"PUT not in Writes":       {options{Writes: run}, "PUT", "/", "", day},
+		"Writes before Unguarded": {options{Writes: run, Unguarded: never}, "GET", "/", "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				g := guarded(t, httpguard.Options{Unguarded: c.unguarded, MaxWait: time.Hour})
-				options := httpguard.ProxyOptions{Transport: slowUpstream{true}, Timeout: c.timeout}
-				proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"}, g, options)
-				if err != nil {
-					t.Fatal(err)
-				}
-				read := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
-				httpguard.SetHeaders(read.Header, fence(t, "job", 33))
+			eachSlowServer(t, c.options, func(t *testing.T, server http.Handler) {
+				request, response := formerRequest(t, c.method, c.path), httptest.NewRecorder()
+				request.Header.Set("Upgrade", c.upgrade)
+				var former sync.WaitGroup
 				began := time.Now()
-				go proxy.ServeHTTP(stoppedClient{httptest.NewRecorder(), make(chan struct{})}, read)
+				former.Go(func() { server.ServeHTTP(response, request) })
 				synctest.Wait()
-				status, _ := put(t, proxy, "34")
-				if waited := time.Since(began); status != http.StatusOK || waited != c.admitted {
-					t.Errorf("the successor got %d after %v, want 200 after %v", status, waited, c.admitted)
+				status, _ := put(t, server, "34")
+				if waited := time.Since(began); status != http.StatusOK || waited != c.waits {
+					t.Errorf("the successor got %d after %v, want 200 after %v", status, waited, c.waits)
+				}
+				if status, _ := put(t, server, "33"); status != http.StatusPreconditionFailed {
+					t.Errorf("a late write got %d, want 412", status)
+				}
+				former.Wait()
+				if took := time.Since(began); response.Code != http.StatusOK || took != day {
+					t.Errorf("the slow request got %d after %v, want 200 after a day", response.Code, took)
 				}
 			})
 		})
 	}
 }
 
-func TestProxyWaitsForAGetThatUnguardedExcludes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		never := func(*http.Request) bool { return false }
-		g := guarded(t, httpguard.Options{Unguarded: never, MaxWait: 2 * day})
-		options := httpguard.ProxyOptions{Transport: slowUpstream{}}
-		proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"}, g, options)
-		if err != nil {
-			t.Fatal(err)
-		}
+func TestReadWaitsForOlderWrites(t *testing.T) {
+	options := httpguard.Options{Lock: httpguard.Fixed("job")}
+	eachSlowServer(t, options, func(t *testing.T, server http.Handler) {
 		began := time.Now()
-		go send(t, proxy, http.MethodGet, "", httpguard.LockHeader, "job", httpguard.TokenHeader, "33")
+		go server.ServeHTTP(httptest.NewRecorder(), formerRequest(t, http.MethodPut, "/"))
 		synctest.Wait()
-		if status, _ := put(t, proxy, "34"); status != http.StatusOK || time.Since(began) != day {
-			t.Errorf("the successor got %d after %v, want 200 after %v", status, time.Since(began), day)
+		status, _ := send(t, server, http.MethodGet, "", httpguard.TokenHeader, "34")
+		if waited := time.Since(began); status != http.StatusOK || waited != day {
+			t.Errorf("the read got %d after %v, want 200 after a day", status, waited)
+		}
+		status, _ = send(t, server, http.MethodGet, "", httpguard.TokenHeader, "33")
+		if status != http.StatusPreconditionFailed {
+			t.Errorf("a late read got %d, want 412", status)
 		}
 	})
 }

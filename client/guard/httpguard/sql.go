@@ -9,7 +9,7 @@ import (
 )
 
 // SQL keeps marks in a database, for any number of processes that guard the same resource. Each
-// request that is inside keeps one connection of the database busy, with a transaction that holds
+// running write keeps one connection of the database busy, with a transaction that holds
 // the mark; so give it a pool of its own (sql.DB) and bound that: requests beyond it wait. The
 // database's limits for idle transactions are switched off for it, so a process that is stopped
 // keeps newer tokens out until it goes on or ends.
