@@ -4,7 +4,8 @@ import "strings"
 
 // LoneCallSQLState is the code with which the guard of [Guard.Migration] refuses a call that
 // protects nothing: one that autocommit mode commits by itself, and in PostgreSQL also one that is
-// part of a write.
+// part of a write. PostgreSQL never raises it for a call that runs inside a function, a procedure
+// or a DO block.
 const LoneCallSQLState = "25P01"
 
 const (
@@ -26,13 +27,16 @@ const codePostgreSQL = `regexp_replace(lower(coalesce(current_query(), '')),
 // The call is direct if no function of the user lies between it and the client's statement. A
 // command number above 0 in a transaction that has written nothing shows that a write has begun.
 const noteCallPostgreSQL = `
-  setting := set_config('coordd.call', message, true);
-  setting := set_config('coordd.command', cast(command AS text), true);
-  IF NOT direct THEN
-    setting := set_config('coordd.nested', message, true);
-  ELSIF first_write AND command > 0 AND read_committed THEN
+  setting := set_config(CASE WHEN direct THEN 'coordd.call' ELSE 'coordd.nested' END,
+    message, true);
+  IF direct AND first_write AND command > 0 AND read_committed THEN
     setting := set_config('coordd.in_write', message, true);
   END IF;`
+
+// callPatternPostgreSQL returns a pattern for the beginning of a call in codePostgreSQL.
+func (g *Guard) callPatternPostgreSQL() string {
+	return `[^;a-z0-9_]` + strings.ToLower(unqualified(g.options.Table)) + `"? *[(]`
+}
 
 // refuseCallInWritePostgreSQL returns the statements that refuse a call inside a write, which has
 // taken its snapshot before the call waits for the former holder. That is harmless if the
@@ -41,8 +45,7 @@ const noteCallPostgreSQL = `
 // Within a transaction block, a running write leaves the same traces as an earlier one, so only the
 // text can tell them apart. It is examined once for each message, and passes in case of doubt.
 func (g *Guard) refuseCallInWritePostgreSQL() string {
-	name := strings.ToLower(unqualified(g.options.Table))
-	statement := `[^;]*[^;a-z0-9_]` + name + `"? *[(][^;]*`
+	statement := `[^;]*` + g.callPatternPostgreSQL() + `[^;]*`
 	return `
   IF direct AND read_committed AND current_setting('coordd.call', true) IS DISTINCT FROM message
       AND current_query() ~* 'insert|update|delete|merge' THEN
@@ -58,15 +61,14 @@ func (g *Guard) refuseCallInWritePostgreSQL() string {
 }
 
 // checkCommitPostgreSQL returns the statement that creates the function of the deferred trigger. It
-// examines a transaction that ends with the message of a call without being told to: a procedure's
-// COMMIT shows in the context, and the client's only in the text.
+// examines a transaction that ends with the message of a direct call without being told to: a
+// procedure's COMMIT shows in the context, and the client's only in the text.
 //
-// The locks of such a transaction show which tables it has used. Reads count only if they can have
-// followed the call, in a later statement of the message or of the user's function.
-//
-// A write whose error that function has caught leaves no lock, but has used up a command number.
-// Only another write shows the current number.
+// The transaction passes if the message has also made the call in a routine, or has a statement
+// after its last call. Either may rightly have done nothing, as with an empty batch. Otherwise the
+// locks show which tables it has used. Reads count only if the message has several statements.
 func (g *Guard) checkCommitPostgreSQL() string {
+	call := g.callPatternPostgreSQL()
 	return `CREATE OR REPLACE FUNCTION ` + g.helperName("_commit") + `() RETURNS trigger
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -74,7 +76,6 @@ DECLARE
   context text;
   code text;
   reads_count boolean;
-  command bigint;
 BEGIN
   IF current_setting('coordd.call', true) IS DISTINCT FROM message THEN
     RETURN NULL;
@@ -93,21 +94,15 @@ BEGIN
     RAISE '` + callInWriteMessage + `'
       USING ERRCODE = '` + LoneCallSQLState + `';
   END IF;
-  reads_count := reads_count OR current_setting('coordd.nested', true) = message;
+  IF current_setting('coordd.nested', true) = message
+      OR code ~ '` + call + `' AND code !~ '` + call + `[^;]*[; ]*$' THEN
+    RETURN NULL;
+  END IF;
   IF NOT EXISTS (SELECT FROM pg_catalog.pg_locks
       WHERE pid = pg_backend_pid() AND relation >= ` + firstUserOID + ` AND relation <> TG_RELID
         AND relation NOT IN (SELECT indexrelid FROM pg_catalog.pg_index WHERE indrelid = TG_RELID)
         AND mode <> 'SIReadLock'
         AND (reads_count OR mode NOT IN ('AccessShareLock', 'RowShareLock'))) THEN
-    IF current_setting('coordd.nested', true) = message
-        AND has_table_privilege(TG_RELID, 'UPDATE') THEN
-      EXECUTE concat('UPDATE ', cast(TG_RELID AS regclass), ' SET advances = advances',
-        ' WHERE name = ', quote_literal(NEW.name),
-        ' RETURNING cast(cast(cmin AS text) AS bigint)') INTO command;
-      IF command > cast(current_setting('coordd.command') AS bigint) + 1 THEN
-        RETURN NULL;
-      END IF;
-    END IF;
     RAISE '` + loneCallMessage + `'
       USING ERRCODE = '` + LoneCallSQLState + `';
   END IF;

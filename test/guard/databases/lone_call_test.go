@@ -80,9 +80,9 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 				"SELECT coordd_fence(name, 34) FROM unnest(ARRAY['accounts', 'other']) AS name",
 				"SELECT coordd_fence('account' || id, 34) FROM accounts",
 				"SELECT * FROM (" + plainCall + ") AS s LIMIT 2",
-				"WITH f AS (" + plainCall + ") SELECT * FROM f", "SELECT wrapper()",
-				"SELECT wrapper(), coordd_fence('other', 34)",
-				"DO $$ BEGIN FOR i IN 1..2 LOOP PERFORM coordd_fence('accounts', 34); END LOOP; END; $$",
+				"WITH f AS (" + plainCall + ") SELECT * FROM f",
+				"SET LOCAL lock_timeout = 0; " + plainCall + "; ; -- done",
+				plainCall + "; SELECT 1; SELECT public.\"coordd_fence\" ('other', 34);",
 			}
 		}
 		b.must(b.callAlone(b.db, "accounts", 33))
@@ -156,7 +156,8 @@ func TestCorrectCallsAreNotRefused(t *testing.T) {
 			uses = append(uses, [][]string{
 				{call + "; " + plainWrite}, {call + "; SELECT * FROM accounts"}, {"SELECT look()"},
 				{noRows + "; " + call + "; " + plainWrite}, {call + ", pay()"},
-				{"SELECT insert_once()"},
+				{"SELECT insert_once()"}, {"SELECT wrapper()"},
+				{"SELECT wrapper(), coordd_fence('other', 34)"},
 				{"BEGIN; " + call + "; COMMIT"}, {"BEGIN", call + "; -- it's größer\nEND"},
 				{"BEGIN", noRows, "WITH f AS (" + other + ") SELECT * FROM f", "COMMIT"},
 				{call + strings.Repeat(" ", 40000) + "; " + plainWrite},
