@@ -141,7 +141,7 @@ export class Acquire implements Call, Owner, Subscriber {
   onOpenRefused(error?: ReplyError): void {
     // A quota may have refused the spare only because the session before it was still open.
     if (this.#hasSpare) this.#open();
-    else if (error) this.#refuse("SESSION.OPEN", error);
+    else if (error) this.#refuse(error);
     else this.drop();
   }
 
@@ -155,7 +155,7 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   onRenewalRefused(error: ReplyError): void {
-    if (error.code === "NOPERM") this.#refuse("SESSION.RENEW", error);
+    if (error.code === "NOPERM") this.#refuse(error);
   }
 
   /** No work has started, so the acquire can begin again. */
@@ -198,7 +198,7 @@ export class Acquire implements Call, Owner, Subscriber {
     if (isNodeError(reply)) return false;
     const waiter = integer(reply, "queued") === undefined ? undefined : text(reply, "waiter");
     if (waiter) this.#onQueued(waiter, command.at(-1) === "ASYNC");
-    else this.#onOutcome(reply, command[0] !== "LOCK.AWAIT");
+    else this.#onOutcome(reply);
     return true;
   }
 
@@ -208,7 +208,7 @@ export class Acquire implements Call, Owner, Subscriber {
 
   onPush(push: Push): void {
     const outcome = outcomeOf(push);
-    if (outcome !== undefined) this.#onOutcome(outcome, false);
+    if (outcome !== undefined) this.#onOutcome(outcome);
   }
 
   resubscribe(): void {
@@ -251,16 +251,14 @@ export class Acquire implements Call, Owner, Subscriber {
   }
 
   /** Takes a grant or an error, from a reply or a push. */
-  #onOutcome(outcome: Reply, answersAcquire: boolean): void {
+  #onOutcome(outcome: Reply): void {
     const token = integer(outcome, "token");
     const { maxHoldMs } = this.claim;
     const untilMs = maxHoldMs < Infinity ? Number(integer(outcome, "until_ms")) : Infinity;
     if (token === undefined || !(untilMs > 0)) return this.#onError(asError(outcome));
     const beganMs = this.claim.run ? integer(outcome, "began_ms") : 0;
-    if (beganMs === undefined) {
-      // Until the cluster is finalized, only an acquire checks whether the run is done.
-      return answersAcquire ? this.#onError(asError(outcome)) : this.#change(State.Acquiring);
-    }
+    // Without this field, the cluster has not checked whether the run is done.
+    if (beganMs === undefined) return this.#onError(asError(outcome));
     this.#change(State.Granted);
     if (untilMs < Infinity) this.#session?.limit(untilMs, maxHoldMs);
     [this.#token, this.#beganMs, this.#lateRenewals] = [BigInt(token), Number(beganMs), 0];
@@ -285,7 +283,7 @@ export class Acquire implements Call, Owner, Subscriber {
       const isActive = this.#subscription === Subscription.Active;
       this.#askAgain(isActive ? Subscription.Active : Subscription.OverLimit);
     } else {
-      this.#refuse((this.#command ?? this.claim.command)[0], error);
+      this.#refuse(error);
     }
   }
 
@@ -331,8 +329,8 @@ export class Acquire implements Call, Owner, Subscriber {
     if (this.#state === State.Waiting) this.#change(State.Acquiring);
   }
 
-  #refuse(command: string, error: ReplyError): void {
-    this.fail(refusal(`acquire ${describe(this.claim.names)}`, command, error));
+  #refuse(error: ReplyError): void {
+    this.fail(refusal(`acquire ${describe(this.claim.names)}`, error));
   }
 
   #giveUp(problem: string): void {

@@ -4,7 +4,7 @@ import { type Loop, Timer } from "./loop.js";
 import { OwnedPartition, type PartitionHost } from "./partition.js";
 import type { Subscriber } from "./pipeline.js";
 import type { PartitionWork } from "./pool-types.js";
-import { asError, integer, isNodeError, LIMIT_CODES, list, refusal, text } from "./replies.js";
+import { asError, isNodeError, LIMIT_CODES, list, refusal, text } from "./replies.js";
 import type { Command, Reply, ReplyError } from "./resp.js";
 import type { Owner, Session } from "./session.js";
 import { now, pauseAfter } from "./time.js";
@@ -47,8 +47,6 @@ export class Membership implements Owner, Subscriber, PartitionHost {
   #hasStarted = false;
   #hasNews = false;
   #report = { number: 0, text: "" };
-  /** The number of the last report that the cluster has stored. */
-  #stored = 0;
   #refusals = 0;
   #starts = 0;
   #turn = Promise.resolve();
@@ -63,7 +61,7 @@ export class Membership implements Owner, Subscriber, PartitionHost {
     startMs: number,
   ) {
     this.loop = engine.loop;
-    this.#timer = new Timer(this.loop, () => this.#onSilence());
+    this.#timer = new Timer(this.loop, () => this.#sync());
     this.#startTimer = this.loop.after(startMs, () => {
       this.#mayStart = true;
       this.report();
@@ -99,7 +97,7 @@ export class Membership implements Owner, Subscriber, PartitionHost {
 
   onRenewalRefused(error: ReplyError): void {
     if (error.code !== "NOPERM") return;
-    this.#refusedRenewal = refusal(`run ${this.host.subject}`, "SESSION.RENEW", error);
+    this.#refusedRenewal = refusal(`run ${this.host.subject}`, error);
   }
 
   onLost(): void {
@@ -165,16 +163,8 @@ export class Membership implements Owner, Subscriber, PartitionHost {
     ];
   }
 
-  #onSilence(): void {
-    // Until the cluster is finalized, it stores no health.
-    const isFailing = this.partitions.values().some((partition) => partition.isFailing);
-    this.#hasNews ||= this.#stored < this.#report.number && (isFailing || !!this.host.problem);
-    this.#sync();
-  }
-
   #onAssignment(reply: Reply): void {
     [this.host.hasSynced, this.#refusals] = [true, 0];
-    this.#stored = Number(integer(reply, "report") ?? 0);
     this.#timer.set(now() + SILENCE_MS);
     const state = text(reply, "state");
     if (state === "left") return this.#onLeft();
@@ -211,7 +201,7 @@ export class Membership implements Owner, Subscriber, PartitionHost {
       const failure = this.host.isLeaving ? undefined : deletedError(this.host.pool);
       return this.#end("its pool was deleted", this.#eviction ?? failure);
     }
-    const failure = refusal(`run ${this.host.subject}`, command[0], error);
+    const failure = refusal(`run ${this.host.subject}`, error);
     if (!this.host.hasSynced && !LIMIT_CODES.includes(code)) return this.#end(text, failure);
     if (this.#refusals === 0) warn(`${failure.message}; retrying`);
     this.#hasNews ||= isReport(command);

@@ -55,7 +55,7 @@ export class Query implements Call, Request {
     return this.#isBrief ? ["LOCK.INFO", this.name, "BRIEF"] : ["LOCK.INFO", this.name];
   }
 
-  handle([command]: Command, reply: Reply): boolean {
+  handle(_: Command, reply: Reply): boolean {
     if (isNodeError(reply)) return false;
     const holders = list(reply, "holders") ?? [];
     // The list also has former holders of a shared lock or a semaphore, whose places are kept.
@@ -68,7 +68,7 @@ export class Query implements Call, Request {
     // A Redis key is not listed, and has only a token.
     const state = lockState(reply, first ?? reply);
     if (state) this.resolve(state.holder);
-    else this.reject(refusal(`read "${this.name}"`, command, asError(reply)));
+    else this.reject(refusal(`read "${this.name}"`, asError(reply)));
     this.#end();
     return true;
   }

@@ -12,10 +12,6 @@ export const TOO_MANY_CALLS =
 
 export const LIMIT_CODES = ["QUOTA", "LIMIT", "OOM"];
 
-/** How the nodes of 0.14 refuse the requests of jobs and pools. */
-const UNKNOWN_TO_OLD_NODES =
-  /^ERR (unknown command .POOL\.SYNC|\S+ does not know "(TICK|PERIOD)")/i;
-
 /** Reports an error that another node or a new login may not give. */
 export function isNodeError(reply: Reply): boolean {
   return reply instanceof ReplyError && ["LOADING", "BUSY", "NOAUTH"].includes(reply.code);
@@ -59,11 +55,9 @@ export function asError(reply: Reply): ReplyError {
 }
 
 /** Returns the error for a reply that ends a call. `action` is what the call could not do. */
-export function refusal(action: string, command: string, { code, text }: ReplyError): CoorddError {
+export function refusal(action: string, { code, text }: ReplyError): CoorddError {
   const kind = LIMIT_CODES.includes(code) ? UnavailableError : MisconfiguredError;
-  let advice = code === "NOPERM" ? `; it needs the permission ${command.toLowerCase()}` : "";
-  if (UNKNOWN_TO_OLD_NODES.test(text)) advice = "; upgrade the nodes first";
-  return new kind(`cannot ${action}: ${text}${advice}`);
+  return new kind(`cannot ${action}: ${text}`);
 }
 
 /** Returns an error unless a reply about a pool has the expected number of partitions. */

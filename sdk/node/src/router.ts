@@ -70,11 +70,11 @@ export class Router implements Call, Subscriber {
     return [this.#isWatching ? "POOL.TABLE" : "POOL.WATCH", this.name, ...since];
   }
 
-  handle([command]: Command, reply: Reply): boolean {
+  handle(_: Command, reply: Reply): boolean {
     if (this.failure) return true;
     if (isNodeError(reply)) return false;
     if (Table.incarnationOf(reply) === undefined) {
-      this.#onRefused(command, asError(reply));
+      this.#onRefused(asError(reply));
     } else {
       [this.#isWatching, this.#refusals, this.#problem] = [true, 0, ""];
       this.#take(reply);
@@ -126,11 +126,11 @@ export class Router implements Call, Subscriber {
     for (const waiter of this.#waiters) if (waiter.isSatisfied(table)) waiter.end();
   }
 
-  #onRefused(command: string, error: ReplyError): void {
+  #onRefused(error: ReplyError): void {
     // A router may start before the first worker has created the pool.
     if (error.code === "NOPOOL") [this.table, this.#isWatching] = [undefined, false];
     else if (!LIMIT_CODES.includes(error.code)) {
-      const failure = refusal(this.#action, command, error);
+      const failure = refusal(this.#action, error);
       if (!this.table) return this.#stop(failure);
       if (this.#problem !== error.text) warn(`${failure.message}; its routes may be old`);
     }

@@ -111,12 +111,12 @@ export class Worker implements Call, Owner, Request, MembershipHost {
 
   onOpenRefused(error?: ReplyError): void {
     this.#session = undefined;
-    if (error && this.#isFinal(error)) return this.#refuse("SESSION.OPEN", error);
+    if (error && this.#isFinal(error)) return this.#refuse(error);
     this.#retry(error?.text, () => this.#open());
   }
 
   onRenewalRefused(error: ReplyError): void {
-    if (error.code === "NOPERM") this.#refuse("SESSION.RENEW", error);
+    if (error.code === "NOPERM") this.#refuse(error);
   }
 
   /** The session has ended before the join. */
@@ -135,7 +135,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     if (isNodeError(reply)) return false;
     this.#command = undefined;
     const incarnation = text(reply, "incarnation");
-    if (!incarnation) this.#onRefused(command[0], asError(reply));
+    if (!incarnation) this.#onRefused(asError(reply));
     else if (command[0] === "POOL.CREATE") this.#join();
     else this.#onJoined(incarnation, reply);
     return true;
@@ -197,7 +197,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     this.membership = new Membership(this.engine, this, this.#session!, startMs);
   }
 
-  #onRefused(command: string, error: ReplyError): void {
+  #onRefused(error: ReplyError): void {
     const { code, text } = error;
     const deletions = code === "CONFLICT" ? /"current":"(\d+)"/.exec(text)?.[1] : undefined;
     if (code === "NOPOOL" && this.#incarnation) this.#giveUp(deletedError(this.pool));
@@ -206,7 +206,7 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     else if (code === "POOLEXISTS") this.#join();
     else if (code === "NOSESSION") this.#session?.lose(text);
     else if (code === "CANCELLED") this.#retry(undefined, () => this.#join());
-    else if (this.#isFinal(error)) this.#refuse(command, error);
+    else if (this.#isFinal(error)) this.#refuse(error);
     else this.#retry(text, () => this.#join());
   }
 
@@ -221,8 +221,8 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     this.leave();
   }
 
-  #refuse(command: string, error: ReplyError): void {
-    this.fail(refusal(`run ${this.subject}`, command, error));
+  #refuse(error: ReplyError): void {
+    this.fail(refusal(`run ${this.subject}`, error));
   }
 
   /** It warns once of each kind of refusal. */

@@ -34,13 +34,13 @@ test("a weight is sent only above 1", async (t) => {
   assert.deepEqual(sent, ["a 3", "a 3 PERMITS 3"]);
 });
 
-test("an error abbreviates 1,000 names, and names the permission", async (t) => {
+test("an error abbreviates 1,000 names, and blames no permission for a name", async (t) => {
   const refusal = () => new Error("NOPERM No permissions to access a key");
   const [, locker] = await start(t, { "LOCK.MACQUIRE": refusal, "LOCK.INFO": refusal });
   const names = Array.from({ length: 2000 }, (_, i) => `name${i % 1000}`);
-  const message = /^.{1,80} and 997 more: .* lock\.macquire$/;
+  const message = /^.{1,80} and 997 more: NOPERM No permissions to access a key$/;
   await assert.rejects(locker.withLock(names, NOW, assert.fail), { message });
-  await assert.rejects(locker.holder("a"), { name: "MisconfiguredError", message: /lock\.info/ });
+  await assert.rejects(locker.holder("a"), { name: "MisconfiguredError", message: /a key$/ });
 });
 
 test("holder reads each kind of lock, without a session", async (t) => {
@@ -83,13 +83,15 @@ test("once takes the lock with one request, and marks and closes with another", 
   );
 });
 
-test("once asks again after a grant that was not checked", async (t) => {
-  const acquires = inTurn({ queued: 1n, waiter: "7-0" }, new Error("DONE job"), { token: 7n });
+test("once refuses a grant for which the run was not checked", async (t) => {
+  const acquires = inTurn({ queued: 1n, waiter: "7-0" }, { token: 7n });
   const answers = { "LOCK.ACQUIRE": acquires, "LOCK.AWAIT": () => ({ token: 7n }) };
   const [node, locker] = await start(t, answers);
-  assert.equal(await locker.once("job", 1, { waitMs: 60_000 }, assert.fail), "already-done");
-  assert.equal(node.received("SESSION.CLOSE").length, 1);
-  await assert.rejects(locker.once("job", 1, {}, assert.fail), { name: "MisconfiguredError" });
+  for (const waitMs of [60_000, 0]) {
+    const call = locker.once("job", 1, { waitMs }, assert.fail);
+    await assert.rejects(call, { name: "MisconfiguredError" });
+  }
+  assert.equal(node.received("SESSION.CLOSE").length, 2);
 });
 
 test("a mark is repeated while that can help, and its failure is a warning", async (t) => {

@@ -172,16 +172,10 @@ async function startOnNode(t, answers) {
   return [node, locker.pool("p", { partitions: 1 })];
 }
 
-test("a node of 0.14 is misconfigured", async (t) => {
-  const [node, pool] = await startOnNode(t, { "POOL.SYNC": undefined });
-  const expected = { name: "MisconfiguredError", message: /upgrade the nodes first/ };
-  await assert.rejects(pool.run(ID), expected);
-  assert.equal(node.received("SESSION.CLOSE").length, 1);
-});
-
 test("a worker that may not renew does not keep joining", async (t) => {
-  const [, pool] = await startOnNode(t, { "SESSION.RENEW": () => new Error("NOPERM no") });
-  await assert.rejects(pool.run({ ...ID, ttlMs: 2000 }), /permission session\.renew/);
+  const refusal = new Error("NOPERM User u has no permissions to run the 'session.renew' command");
+  const [, pool] = await startOnNode(t, { "SESSION.RENEW": () => refusal });
+  await assert.rejects(pool.run({ ...ID, ttlMs: 2000 }), /'session\.renew' command$/);
 });
 
 for (const command of ["HELLO", "SESSION.OPEN", "POOL.JOIN", "POOL.SYNC"]) {
@@ -207,15 +201,15 @@ for (const command of ["HELLO", "SESSION.OPEN", "POOL.JOIN", "POOL.SYNC"]) {
   });
 }
 
-test("a refused report is repeated, and so is health that was not stored", async (t) => {
+test("a refused report is repeated", async (t) => {
   const refusals = inTurn(undefined, new Error("LOADING no"), new Error("QUOTA no"));
   const sync = (args) =>
-    refusals() ?? { state: args.includes("LEAVING") ? "left" : "active", owned: [], report: 0n };
+    refusals() ?? { state: args.includes("LEAVING") ? "left" : "active", owned: [] };
   const [node, pool] = await startOnNode(t, { "POOL.SYNC": sync });
   const healthy = () => Promise.reject("é".repeat(200));
   void pool.run({ ...ID, healthy });
   const reports = () => node.received("POOL.SYNC").filter((args) => args.includes("REPORT"));
-  await until(() => reports().length >= 4);
+  await until(() => reports().length >= 3);
   const states = new Set(reports().map((args) => args.slice(6).join(" ")));
   assert.deepEqual([...states], [`REPORT 1 UNHEALTHY ${"é".repeat(128)}`]);
 });
