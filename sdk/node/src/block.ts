@@ -1,8 +1,8 @@
 import type { Call } from "./call.js";
-import type { Claim } from "./claims.js";
+import type { Claim, Run } from "./claims.js";
 import type { Engine } from "./engine.js";
 import { LockLostError } from "./errors.js";
-import { Job } from "./job.js";
+import { EarlyMark, Job } from "./job.js";
 import { release } from "./release.js";
 import { describe } from "./replies.js";
 import type { Command } from "./resp.js";
@@ -25,6 +25,7 @@ export class Block implements Call, Owner {
   onLoss: (() => void) | undefined;
   #state = State.Running;
   #loss: LockLostError | undefined;
+  #earlyMark: EarlyMark | undefined;
   readonly #began = now();
 
   /** Takes the session over from the acquire. */
@@ -65,9 +66,17 @@ export class Block implements Call, Owner {
     }
   }
 
+  /** Marks the run of a job whose work goes on. Only the first call has an effect. */
+  markEarly(): void {
+    const [{ engine }, { run }] = [this, this.claim];
+    if (!run || this.#earlyMark || this.#state !== State.Running) return;
+    engine.loop.run(() => (this.#earlyMark = new EarlyMark(engine, this.#mark(run))));
+    engine.loop.flush(); // now, because the rest of the work may block the event loop, or crash
+  }
+
   /**
    * Releases the lock after the work has ended, and calls `then` within 2 s. A job that has
-   * succeeded is marked first, which can take one TTL.
+   * succeeded or has called `done` is marked first, which can take one TTL.
    */
   close(hasSucceeded: boolean, then: () => void): void {
     // Only the work may have noticed the loss so far, and then it is not yet reported.
@@ -79,11 +88,11 @@ export class Block implements Call, Owner {
       this.engine.remove(this);
       then();
     };
-    const { names, run } = this.claim;
+    const { run } = this.claim;
+    this.#earlyMark?.end();
+    hasSucceeded ||= this.#earlyMark !== undefined;
     if (!run || !hasSucceeded) return release(this.engine, this.session, end);
-    const began = run.calledAt === undefined ? [] : ["BEGAN", this.beganMs];
-    const mark: Command = ["JOB.DONE", names[0]!, String(this.token), ...run.words, ...began];
-    new Job(this.engine, this.session, mark, end);
+    new Job(this.engine, this.session, this.#mark(run), this.#earlyMark, end);
   }
 
   onLost(): void {
@@ -91,6 +100,13 @@ export class Block implements Call, Owner {
     warn(loss.message);
     this.engine.events?.report("lost", this.claim, this.#began, loss);
     this.onLoss?.();
+  }
+
+  #mark(run: Run): Command {
+    const { id, secret } = this.session;
+    const began = run.calledAt === undefined ? [] : ["BEGAN", this.beganMs];
+    const owner = ["SESSION", id, secret, "OWNER", "hold"];
+    return ["JOB.DONE", this.claim.names[0]!, String(this.token), ...run.words, ...began, ...owner];
   }
 
   get #subject(): string {

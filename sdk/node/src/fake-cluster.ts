@@ -188,7 +188,7 @@ export class FakeCluster {
   #markRun(name: string, options: Options): Reply {
     this.#jobs.mark(name, options);
     for (const entry of this.#locks.get(name)?.queue ?? []) this.#endIfDone(entry);
-    return this.#close(String(options.get("SESSION")));
+    return options.has("HOLD") ? "OK" : this.#close(String(options.get("SESSION")));
   }
 
   /** Ends the acquire of a job if its run is done, and reports that. */

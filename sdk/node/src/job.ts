@@ -13,6 +13,50 @@ import { warn } from "./warn.js";
 export const ALREADY_DONE = Symbol("already done");
 
 /**
+ * Marks a run whose work has called `done`, and keeps its lock. Its failure is silent, because the
+ * end of the block marks the run again.
+ */
+export class EarlyMark implements Request {
+  readonly queue = "closes";
+  isStored = false;
+  #retry: Timer | undefined;
+  #failures = 0;
+  #hasEnded = false;
+
+  /** `mark` is JOB.DONE without its last word. */
+  constructor(
+    private readonly engine: Engine,
+    private readonly mark: Command,
+  ) {
+    engine.renewals.submit(this);
+  }
+
+  command(): Command {
+    return [...this.mark, "HOLD"];
+  }
+
+  handle(_: Command, reply: Reply): boolean {
+    this.isStored = reply === "OK";
+    if (this.#hasEnded) return true;
+    if (isNodeError(reply)) return false;
+    if (LIMIT_CODES.includes(asError(reply).code)) {
+      this.#retry = this.engine.loop.after(pauseAfter(++this.#failures), () => this.repeat());
+    }
+    return true;
+  }
+
+  repeat(): void {
+    if (!this.#hasEnded) this.engine.renewals.submit(this);
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#retry?.stop();
+    this.engine.renewals.withdraw(this);
+  }
+}
+
+/**
  * Marks a finished run and closes its session, with one request that it repeats for one TTL. It
  * does not fail, because an error would make the caller repeat finished work.
  */
@@ -25,11 +69,12 @@ export class Job implements Call, Request {
   #refusal = "";
   #hasEnded = false;
 
-  /** Takes the session over, and keeps it renewed. `mark` is JOB.DONE without its session. */
+  /** Takes the session over, and keeps it renewed. `mark` is JOB.DONE without its last word. */
   constructor(
     private readonly engine: Engine,
     private readonly session: Session,
     private readonly mark: Command,
+    private readonly earlyMark: EarlyMark | undefined,
     private readonly onEnded: () => void,
   ) {
     session.owner = {};
@@ -42,8 +87,7 @@ export class Job implements Call, Request {
   }
 
   command(): Command {
-    const { id, secret } = this.session;
-    return [...this.mark, "SESSION", id, secret, "OWNER", "hold", "CLOSE"];
+    return [...this.mark, "CLOSE"];
   }
 
   handle(_: Command, reply: Reply): boolean {
@@ -69,7 +113,9 @@ export class Job implements Call, Request {
   #giveUp(): void {
     if (this.#hasEnded) return;
     const problem = this.#refusal || this.engine.renewals.problem || "no reply in time";
-    warn(`the finished job "${this.mark[1]}" has no mark, and may run again: ${problem}`);
+    if (!this.earlyMark?.isStored) {
+      warn(`the finished job "${this.mark[1]}" has no mark, and may run again: ${problem}`);
+    }
     release(this.engine, this.session, this.onEnded);
     this.#end();
   }

@@ -33,7 +33,7 @@ export class Loop {
     this.#isFlushScheduled = true;
     setImmediate(() => {
       this.#isFlushScheduled = false;
-      this.#flush();
+      this.flush();
     });
   }
 
@@ -49,17 +49,8 @@ export class Loop {
     return timer;
   }
 
-  #onTick(): void {
-    [this.#tick, this.#tickAt] = [undefined, Infinity];
-    const time = exactNow();
-    for (let timer; (timer = this.timers.first) && timer.heapKey <= time;) {
-      this.timers.delete(timer);
-      this.#guard(timer.call!);
-    }
-    this.#flush(); // now, because the work may block the event loop before an immediate runs
-  }
-
-  #flush(): void {
+  /** Sends what is due at once, instead of at the end of this turn of the event loop. */
+  flush(): void {
     this.#guard(() => this.owner.flush());
     const [{ first }, staysAlive] = [this.timers, this.owner.keepsProcessAlive()];
     const due =
@@ -71,6 +62,16 @@ export class Loop {
     }
     if (staysAlive) this.#tick?.ref();
     else this.#tick?.unref();
+  }
+
+  #onTick(): void {
+    [this.#tick, this.#tickAt] = [undefined, Infinity];
+    const time = exactNow();
+    for (let timer; (timer = this.timers.first) && timer.heapKey <= time;) {
+      this.timers.delete(timer);
+      this.#guard(timer.call!);
+    }
+    this.flush(); // now, because the work may block the event loop before an immediate runs
   }
 
   #guard(change: () => void): void {

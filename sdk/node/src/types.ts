@@ -92,15 +92,18 @@ export interface OnceOptions extends Pick<
   /** How long to wait for another instance that is running the job. The default is 0. */
   waitMs?: number | undefined;
   /**
-   * How long a finished run stays marked, from 500 ms to 400 days. The default is 26 hours. A
-   * period is added to it.
+   * How long a finished run stays marked, from 500 ms to 400 days. The default is 26 hours. It must
+   * outlast the step between two ticks. A period is added to it.
    */
   keepMs?: number | undefined;
 }
 
-/** The schedule of a job that has no ticks. */
+/**
+ * Keeps the starts of a job's successful calls at least half a period apart. It suits work for which
+ * any call will do, such as a clean-up. Work that belongs to a scheduled time needs a tick.
+ */
 export interface Period {
-  /** The shortest time between two scheduled runs, from 1,000 ms to 400 days. */
+  /** The usual time between two calls, from 1,000 ms to 400 days. */
   periodMs: number;
 }
 
@@ -144,6 +147,9 @@ export interface Held {
    * Says that the work's result is durable, as after a commit. An earlier or later loss is then not
    * thrown when the work ends, and a later one does not abort `signal`. `check` and `waitLost` still
    * report it. This releases nothing, does not lift `maxHoldMs`, and never throws.
+   *
+   * In the work of `once`, it also sends the run's mark, without waiting for the answer. The run is
+   * then not repeated if the work throws, or if the process crashes after the mark has arrived.
    */
   readonly done: () => void;
   /**

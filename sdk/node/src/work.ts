@@ -76,7 +76,10 @@ export class WorkContext {
         return getSignal();
       },
       check: (ms = 0) => block.check(inRange("ms", ms, 0, Infinity)),
-      done: () => void (this.#isDone = true),
+      done: () => {
+        this.#isDone = true;
+        block.markEarly();
+      },
       waitLost: (timeoutMs = Infinity) => this.#waitLost(timeoutMs),
     };
     try {

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
-import { Locker, LockerClosedError } from "coordd";
+import { FakeLocker, Locker, LockerClosedError } from "coordd";
 
 import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
+import { ScriptedCluster, turns } from "./scripted-cluster.mjs";
 
 const nothing = () => {};
 const NOW = { waitMs: 0 };
@@ -81,6 +82,80 @@ test("once takes the lock with one request, and marks and closes with another", 
       "JOB.DONE job 7 PERIOD 1000 BEGAN 5 SESSION 1 secret OWNER hold CLOSE",
     ],
   );
+});
+
+test("done marks the run once, and the end marks it again, also after an error", async (t) => {
+  const [node, locker] = await start(t);
+  let late;
+  const work = async ({ done }) => {
+    done();
+    await until(() => node.received("JOB.DONE").length > 0);
+    (late = done)();
+    throw new Error("the clean-up fails");
+  };
+  await assert.rejects(locker.once("job", { periodMs: 1000 }, { keepMs: 5000 }, work), /clean-up/);
+  await assert.rejects(locker.once("job", 1, {}, ({ done }) => ((late = done), assert.fail())));
+  late();
+  await locker.withLock("a", NOW, ({ done }) => done());
+  const mark = "job 7 PERIOD 1000 KEEP 5000 BEGAN 5 SESSION 0 secret OWNER hold";
+  const sent = node.received("JOB.DONE").map((args) => args.join(" "));
+  assert.deepEqual(sent, [`${mark} HOLD`, `${mark} CLOSE`]);
+});
+
+test("done has written the mark when it returns", async (t) => {
+  const cluster = new ScriptedCluster(t);
+  const work = ({ done }) => (done(), assert.equal(cluster.commands.at(-1).at(-1), "HOLD"));
+  const call = cluster.locker.once("job", 1, {}, work);
+  await cluster.answerAll();
+  assert.equal(await call, "ran");
+});
+
+test("done marks the run after a loss", async (t) => {
+  t.mock.method(process, "emitWarning", nothing);
+  const [node, locker] = await start(t, { "SESSION.RENEW": () => new Error("NOSESSION no") });
+  const work = async ({ done, waitLost }) => {
+    await waitLost();
+    done();
+    await until(() => node.received("JOB.DONE").length > 0);
+  };
+  assert.equal(await locker.once("job", 1, { ttlMs: 2000 }, work), "ran");
+});
+
+test("an early mark is repeated only after a temporary refusal, and never warns", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const answers = inTurn(...["QUOTA no", "LOADING no", "ERR syntax"].map((text) => Error(text)));
+  const [node, locker] = await start(t, { "JOB.DONE": answers });
+  const work = async ({ done, check }) => {
+    done();
+    await until(() => node.received("JOB.DONE").length === 3);
+    const [logins, renewals] = ["HELLO", "SESSION.RENEW"].map((one) => node.received(one).length);
+    await until(() => node.received("SESSION.RENEW").length > renewals);
+    assert.deepEqual(
+      [node.received("JOB.DONE").length, node.received("HELLO").length],
+      [3, logins],
+    );
+    check();
+  };
+  assert.equal(await locker.once("job", 1, { ttlMs: 6000 }, work), "ran");
+  assert.ok(!warn.mock.calls.some((call) => call.arguments[0].includes('"job"')));
+});
+
+test("a refusal of the last mark is no warning if the early one was stored", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const [, locker] = await start(t, { "JOB.DONE": inTurn("OK", new Error("NOPERM no")) });
+  assert.equal(await locker.once("job", 1, {}, ({ done }) => done()), "ran");
+  assert.ok(!warn.mock.calls.some((call) => call.arguments[0].includes("has no mark")));
+});
+
+test("with a fake, done skips the waiting calls of its run, and keeps the lock", async () => {
+  const locker = new FakeLocker();
+  await locker.once("job", 1, {}, async ({ done }) => {
+    const waiting = locker.once("job", 1, { waitMs: 60_000 }, assert.fail);
+    await turns();
+    done();
+    assert.equal(await waiting, "already-done");
+    assert.equal(await locker.once("job", 2, {}, assert.fail), "running-elsewhere");
+  });
 });
 
 test("once refuses a grant for which the run was not checked", async (t) => {
