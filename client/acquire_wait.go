@@ -88,8 +88,7 @@ func (s *Session) keepPlace(
 		if !ended && how.ended(ctx) == nil && len(taken.Result) > 0 { // it came at the same moment
 			outcome, ended = <-taken.Result
 		}
-		if err := serverError(outcome); ended && !hasCode(err, "CANCELLED") &&
-			!a.job.isUnchecked(outcome) {
+		if err := serverError(outcome); ended && !hasCode(err, "CANCELLED") {
 			return outcome, err
 		}
 		resumed = resumed || how.ended(ctx) == nil

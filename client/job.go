@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/coordd/coordd/internal/jobrun"
-	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // job is one call of a scheduled job. Its acquire and its mark name the same run.
@@ -46,39 +44,22 @@ func (j *job) withAge(request []byte, now time.Duration) []byte {
 	return appendWords(request, "AGE", strconv.FormatInt(max(0, now-j.began).Milliseconds(), 10))
 }
 
-// isUnchecked reports whether the outcome of a wait is a grant that the cluster made without
-// looking for the run's mark, as it does before its finalization. j may be nil.
-func (j *job) isUnchecked(outcome wire.Value) bool {
-	if j == nil || outcome.Type == wire.Error {
-		return false
-	}
-	_, checked := outcome.Lookup("began_ms")
-	return !checked
-}
-
+// errUnchecked is for a wait that a node of release 0.15 queued before machine version 16, as that
+// of a plain lock.
 var errUnchecked = errors.New("the cluster granted the lock, but did not confirm that the run " +
 	"is still to be done; try again")
 
 // checkedForJob interprets the result of a job's acquire. It returns no lock for a run that may be
 // done.
 func checkedForJob(held *Held, err error) (*Held, error) {
-	refused, _ := errors.AsType[*ServerError](err)
 	switch {
 	case hasCode(err, "DONE"):
 		return nil, jobrun.ErrDone
-	case hasCode(err, "ERR") && lacksJobs(refused):
-		return nil, fmt.Errorf("%w (the node is older than this client; upgrade the nodes first)", err)
 	case err == nil && !held.hold.grant.checked:
 		held.ReleaseLater()
 		return nil, indefiniteError{fmt.Errorf("lock %q: %w", held.Name(), errUnchecked)}
 	}
 	return held, err
-}
-
-// lacksJobs reports whether a refusal is the one that release 0.14 gives to a job's acquire.
-func lacksJobs(refused *ServerError) bool {
-	return strings.Contains(refused.Text, `does not know "TICK"`) ||
-		strings.Contains(refused.Text, `does not know "PERIOD"`)
 }
 
 // mark records that the run has succeeded, which also releases its lock. It tries for one TTL or

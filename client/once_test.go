@@ -27,18 +27,14 @@ type onceTest struct {
 
 func withOnce(t *testing.T, test func(*onceTest)) {
 	t.Helper()
-	withFaults(t, onceWith(test))
-}
-
-func onceWith(test func(*onceTest)) func(*testing.T, *faultTest) {
-	return func(t *testing.T, f *faultTest) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
 		o := &onceTest{faultTest: f}
 		o.first = result(f.subject.NewLocker(client.SessionOptions{TTL: onceTTL}))
 		o.second = result(f.other.NewLocker(client.SessionOptions{TTL: onceTTL}))
 		defer func() { _ = o.second.Close(t.Context()) }()
 		defer func() { _ = o.first.Close(t.Context()) }()
 		test(o)
-	}
+	})
 }
 
 func (o *onceTest) succeed(context.Context, uint64) error {
@@ -94,7 +90,7 @@ func TestOnceSkipsALateCopyWhileTheMarkLasts(t *testing.T) {
 
 func TestOnceRepeatsFailedWork(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		// The work's own HeldError must not be taken for that of the job's lock.
 		failure := &client.HeldError{Name: "another"}
 		got, err := o.during(func(context.Context) error { return failure })
@@ -112,7 +108,7 @@ func TestOnceRepeatsFailedWork(t *testing.T) {
 
 func TestOnceBesideARunner(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		o.want(client.Ran, o.second, "0")
 		var waiting sync.WaitGroup
 		defer waiting.Wait()
@@ -139,7 +135,7 @@ func TestOnceBesideARunner(t *testing.T) {
 // The tick is done while this call waits, and the lock passes on to the runner of another tick.
 func TestOnceSeesAMarkThatIsSetWhileItWaits(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		var calls sync.WaitGroup
 		defer calls.Wait()
 		o.wantRan(func(context.Context) {
@@ -158,7 +154,7 @@ func TestOnceSeesAMarkThatIsSetWhileItWaits(t *testing.T) {
 
 func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		got, err := o.during(func(ctx context.Context) error {
 			o.links.delay(func(string, []byte) time.Duration { return time.Minute })
 			o.want(client.RunningElsewhere, o.second, "1")
@@ -174,7 +170,7 @@ func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 
 func TestOnceDoesNotMarkWorkUnderALostLock(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		hangs := func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil }
 		got, err := o.first.Once(o.t.Context(), "job", "1", hangs, client.MaxHold(time.Second))
 		if got != "" || !errors.Is(err, client.ErrLost) {
@@ -186,7 +182,7 @@ func TestOnceDoesNotMarkWorkUnderALostLock(t *testing.T) {
 
 func TestOnceMarksFinishedWorkAtShutdown(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		ctx, cancel := context.WithCancel(o.t.Context())
 		result(o.first.Once(ctx, "job", "0", func(context.Context, uint64) error {
 			cancel()
@@ -261,7 +257,7 @@ func (o *onceTest) closeWithClient(locker *client.Locker) {
 
 func TestOnceMarksAtAFullQuota(t *testing.T) {
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		locker := o.lockerAs(access.User{Quota: access.Quota{Locks: 1}})
 		defer o.closeWithClient(locker)
 		began := time.Now()
@@ -280,7 +276,7 @@ func TestOnceMarksAfterItsSessionHasEnded(t *testing.T) {
 	for outage, want := range map[time.Duration]client.Outcome{
 		onceTTL * 6 / 10: client.AlreadyDone, 2 * onceTTL: client.Ran,
 	} {
-		atBothVersions(t, func(o *onceTest) {
+		withOnce(t, func(o *onceTest) {
 			o.wantRan(func(context.Context) {
 				returns := time.Now().Add(onceTTL/2 + outage)
 				o.links.delay(func(string, []byte) time.Duration { return time.Until(returns) })
@@ -289,21 +285,6 @@ func TestOnceMarksAfterItsSessionHasEnded(t *testing.T) {
 			o.want(want, o.second, "1")
 		})
 	}
-}
-
-func TestOnceNamesANodeThatIsTooOld(t *testing.T) {
-	t.Parallel()
-	withOnce(t, func(o *onceTest) {
-		old := fault{refusal: `ERR LOCK.ACQUIRE does not know "TICK" here; see HELP LOCK.ACQUIRE`}
-		faults := &stepFaults{plan: []injection{{step{"LOCK.ACQUIRE", 1}, old}}}
-		defer faults.relays.Wait()
-		locker := result(o.clientWith(faults.intercept).NewLocker(client.SessionOptions{}))
-		defer o.closeWithClient(locker)
-		_, err := locker.Once(o.t.Context(), "job", "1", o.succeed)
-		if err == nil || !strings.Contains(err.Error(), "upgrade the nodes first") {
-			o.t.Errorf("got %v", err)
-		}
-	})
 }
 
 // The refusal of the mark lasts for two seconds, or for good.
@@ -336,7 +317,7 @@ func TestOnceReturnsRanIfTheMarkIsRefused(t *testing.T) {
 func TestOnceSucceedsOncePerTickThroughFailovers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	atBothVersions(t, func(o *onceTest) {
+	withOnce(t, func(o *onceTest) {
 		const ticks, period = 12, 5 * time.Second
 		var attempts, successes [ticks]atomic.Int32
 		var instances sync.WaitGroup

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -161,19 +160,10 @@ func (w *Worker) send(ctx context.Context, s *Session, request membership.Reques
 		result.on = attempt.On
 		return attempt.Answer, attempt.Sent, attempt.Err
 	})
-	switch {
-	case isUnknownCommand(result.err):
-		result.err = fmt.Errorf("pool %q: the node is older than this worker; upgrade the nodes "+
-			"first: %w", w.pool.name, result.err)
-	case result.err != nil:
+	if result.err != nil {
 		result.err = fmt.Errorf("pool %q: %w", w.pool.name, result.err)
 	}
 	return result
-}
-
-func isUnknownCommand(err error) bool {
-	refused, is := errors.AsType[*ServerError](err)
-	return is && strings.HasPrefix(refused.Text, "ERR unknown command")
 }
 
 // take passes the result of a request to the state, and carries out what follows from it.
@@ -201,7 +191,7 @@ func (w *Worker) take(result exchange) error {
 func assignmentOf(answer wire.Value) membership.Assignment {
 	f := wire.FieldsOf(answer)
 	a := membership.Assignment{
-		Epoch: f.Text("epoch"), Partitions: f.Count("partitions"), Report: f.Token("report"),
+		Epoch: f.Text("epoch"), Partitions: f.Count("partitions"),
 	}
 	number := func(value wire.Value) int64 {
 		n, _ := value.Int()

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // recordReports answers POOL.SYNC with an assignment, and records the reports.
@@ -32,20 +31,6 @@ func wantReportsAfter(t *testing.T, delay time.Duration, reports *diary, want st
 	if got := reports.read(); got != want {
 		t.Errorf("the worker reported %q, want %q", got, want)
 	}
-}
-
-func TestJoinFailsOnNodeWithoutSync(t *testing.T) {
-	t.Parallel()
-	tryWorker(t, func(t *testing.T, w *workerTrial) {
-		w.recordReports(wire.AppendError(nil, "ERR unknown command 'POOL.SYNC'"))
-		err := w.pool.Run(t.Context(), w.config, func(context.Context, int, uint64) error { return nil })
-		if err == nil || !strings.Contains(err.Error(), "upgrade the nodes first") {
-			t.Errorf("Run returned %v", err)
-		}
-		if closed := w.cluster.commands("SESSION.CLOSE"); closed != 1 {
-			t.Errorf("%d sessions were closed", closed)
-		}
-	})
 }
 
 // The new connection gets no push for a change that the old one has missed.

@@ -14,7 +14,7 @@ import (
 // A program keeps running its jobs through its own node while it is being upgraded.
 func TestJobsThroughTheClientOfANode(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{15, 0} {
+	for _, version := range []uint32{16, 0} {
 		t.Run(fmt.Sprint("machine version ", version), func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

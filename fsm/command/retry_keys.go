@@ -22,7 +22,7 @@ const MaxKeyedOwnerBytes = MaxOwnerBytes - retryKeyBytes
 // JoinRetryKey returns the Owner for a HoldAcquireOwned that only an acquire with the same owner
 // and key continues.
 func JoinRetryKey(owner, key string) string {
-	// Release 0.14 does not join an owner that equals its key. Its nodes and those of this build
+	// Release 0.15 does not join an owner that equals its key. Its nodes and those of this build
 	// must agree, so that they continue each other's attempts.
 	if _, suffix := SplitRetryKey(owner); owner == key && suffix == "" {
 		return owner

@@ -23,8 +23,6 @@ type HoldQuery struct {
 
 	Database uint8  `json:"database,omitempty"`
 	Name     []byte `json:"name,omitempty"`
-	// Native is set with Name, because a node of release 0.14 omits native holds otherwise.
-	Native bool `json:"native,omitempty"`
 
 	// A name must match one of the globs in Allowed, and Match unless that is empty. Match is a
 	// glob or a class.

@@ -248,7 +248,7 @@ func (c *testCluster) parse(words []string) command.Op {
 func (c *testCluster) ask(name string) HoldReport { return c.query(HoldQuery{Name: []byte(name)}) }
 
 func (c *testCluster) query(query HoldQuery) HoldReport {
-	query.Database, query.Native, query.Count = c.database, true, cmp.Or(query.Count, 99)
+	query.Database, query.Count = c.database, cmp.Or(query.Count, 99)
 	if query.Allowed == nil {
 		query.Allowed = [][]byte{[]byte("*")}
 	}

@@ -15,7 +15,7 @@ func (c *testCluster) endReservation(name, why string) {
 }
 
 func (c *testCluster) endedReservations(name string) []EndedReservation {
-	query := &HoldQuery{Name: []byte(name), Native: true, Count: MaxOverruns}
+	query := &HoldQuery{Name: []byte(name), Count: MaxOverruns}
 	return MergeHolds(c.Gather(c.t.Context(), &Query{Holds: query}), query).Reservations
 }
 

@@ -12,8 +12,6 @@ import (
 type Call struct {
 	// Op is what the node runs. It is nil if Wait is set.
 	Op command.Op
-	// First, if it is not nil, runs on the same lane just before Op.
-	First *Step
 	// Wait is set if the call blocks, or needs more than one op.
 	Wait Wait
 
@@ -26,23 +24,6 @@ type Call struct {
 	answer func(command.Reply) command.Reply // transforms the node's reply; may be nil
 	filter func(command.Reply) command.Reply // runs before answer, and for errors too; may be nil
 	job    *Acquisition                      // if the call is the acquire of a job
-}
-
-// Step is an op whose reply does not go to the client. The listener passes the reply, or the
-// refusal of the op, to Answered before it handles that of the next op.
-type Step struct {
-	Op       command.Op
-	Answered func(command.Reply)
-}
-
-// then returns the call with a further filter.
-func (c Call) then(next func(command.Reply) command.Reply) Call {
-	if first := c.filter; first != nil {
-		c.filter = func(reply command.Reply) command.Reply { return next(first(reply)) }
-	} else {
-		c.filter = next
-	}
-	return c
 }
 
 // Changes reports whether the node's reply must be passed through Answered.
@@ -99,11 +80,7 @@ func (s *Service) Read(
 	if denial != nil {
 		call.filter = conceal(call.Op, *denial)
 	}
-	call = who.Ticket.track(call)
-	if call.job != nil {
-		return s.adaptJob(call)
-	}
-	return call, nil
+	return who.Ticket.track(call), nil
 }
 
 // OnlyReads is the error for a reader that runs a command that writes.

@@ -13,8 +13,6 @@ import (
 type jobOptions struct {
 	run   command.JobRun
 	ageMs int64
-	// defaultKeep reports that the client has left the time of the mark to the cluster.
-	defaultKeep bool
 }
 
 // runOption takes TICK, PERIOD or KEEP.
@@ -34,7 +32,6 @@ func (j *jobOptions) check(o *options, job, periodOnly string) {
 	case hasTick && slices.Contains(o.seen, periodOnly):
 		o.fail(errorf("%s takes %s only together with PERIOD", o.command, strings.ToUpper(periodOnly)))
 	}
-	j.defaultKeep = j.run.KeepMilliseconds == 0
 	j.run.KeepMilliseconds = cmp.Or(j.run.KeepMilliseconds, command.DefaultJobKeep)
 	o.check(j.run.Check(job))
 }
@@ -96,14 +93,7 @@ func parseJobDone(r request) (Call, *command.Reply) {
 	}
 	o.check(job.authorize(r, op.Name))
 	op.Token, op.Run = hold.Token, job.run
-	switch {
-	case o.failed || r.service.hasJobs():
-		return Call{Op: op}, o.problem()
-	case !job.worksWithLocks():
-		_, refusal := r.service.awaitJobs(r.who.Pipeline)
-		return Call{Op: op, filter: r.service.explainVersion}, refusal
-	}
-	return r.service.finishWithLocks(op)
+	return Call{Op: op}, o.problem()
 }
 
 // parseJobList parses JOB.LIST.

@@ -52,7 +52,7 @@ func parseHistory(r request) (Call, *command.Reply) {
 		return onLock(History)(r)
 	}
 	query := page.query(o)
-	query.Database, query.Name, query.Native = uint8(database), slices.Clone(r.argv[1]), true
+	query.Database, query.Name = uint8(database), slices.Clone(r.argv[1])
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		return s.history(ctx, r.who.Account, query)
 	})}, o.problem()

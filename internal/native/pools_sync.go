@@ -89,8 +89,7 @@ func (s *Service) SyncPool(ctx context.Context, lane uint64, sync *PoolSync) com
 func (*PoolSync) Option() string { return "" }
 
 func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) command.Reply {
-	finalized := p.number > 0 && s.node.Status().MachineVersion >= command.VersionJobs
-	membership := p.write(ctx, s, lane, p.ops(finalized))
+	membership := p.write(ctx, s, lane, p.ops())
 	if membership.IsError() {
 		return membership
 	}
@@ -103,7 +102,7 @@ func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) 
 		}
 		assignment = s.execute(ctx, lane, command.PoolAssignment{Member: p.Member})
 	}
-	switch _, complete := assignment.Lookup("status"); {
+	switch {
 	case assignment.Code == command.CodeNoWorker &&
 		(p.leaving || stringIn(membership, "state") == "leaving"):
 		return leftReply(membership)
@@ -111,30 +110,21 @@ func (p *PoolSync) wait(ctx context.Context, s *Service, lane uint64, _ Client) 
 		// After "not run", the worker would take the NOWORKER of its retry for an eviction.
 		return command.Errorf(command.CodeUnknownOutcome,
 			"the leave was applied, but the assignment could not be read")
-	case assignment.IsError(), complete:
-		return assignment
 	}
-	assignment.Elements = append(slices.Clip(assignment.Elements),
-		text("status"), text(p.inferStatus(ctx, s, lane, assignment)),
-		text("report"), command.Integer(0))
 	return assignment
 }
 
-// ops returns the report as ops. Before the finalization, it drops what the cluster cannot store.
-// The leave goes before the releases, or the worker would be granted those partitions again.
-func (p *PoolSync) ops(finalized bool) (ops []command.Op) {
-	if finalized {
-		ops = append(ops, command.PoolCondition{
-			Member: p.Member, Number: p.number, Basic: p.basic, Crashed: p.crashed,
-			Unhealthy: p.unhealthy, Failing: uint32(p.failing),
-		})
+// ops returns the report as ops. The leave goes before the releases, or the worker would be granted
+// those partitions again.
+func (p *PoolSync) ops() []command.Op {
+	if p.number == 0 {
+		return nil
 	}
-	add := func(op command.Op) {
-		if finalized {
-			op = command.PoolIfLatest{Op: op, Number: p.number}
-		}
-		ops = append(ops, op)
-	}
+	ops := []command.Op{command.PoolCondition{
+		Member: p.Member, Number: p.number, Basic: p.basic, Crashed: p.crashed,
+		Unhealthy: p.unhealthy, Failing: uint32(p.failing),
+	}}
+	add := func(op command.Op) { ops = append(ops, command.PoolIfLatest{Op: op, Number: p.number}) }
 	switch {
 	case p.leaving:
 		add(command.PoolLeave{Member: p.Member})
@@ -182,25 +172,6 @@ func leftReply(membership command.Reply) command.Reply {
 	reply = withField(reply, "report", command.Integer(numberIn(membership, "report")))
 	reply = withField(reply, "owned", command.Array())
 	return withField(reply, "draining", command.Array())
-}
-
-// inferStatus returns the status for an assignment that lacks one. Only POOL.INFO says whether a
-// worker is starting, and that is too costly to read for workers that have partitions.
-func (p *PoolSync) inferStatus(
-	ctx context.Context, s *Service, lane uint64, assignment command.Reply,
-) string {
-	if state := stringIn(assignment, "state"); state != "active" || p.started ||
-		len(rowsIn(assignment, "owned")) > 0 {
-		return state
-	}
-	info := s.execute(ctx, lane, command.PoolInfo{Pool: p.Member.Pool})
-	for _, worker := range rowsIn(info, "workers") {
-		if _, starting := worker.Lookup("starting"); starting &&
-			stringIn(worker, "worker") == p.Member.Worker {
-			return "starting"
-		}
-	}
-	return "active"
 }
 
 // withField returns a copy of a map in which a field has the given value.

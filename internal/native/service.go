@@ -51,8 +51,6 @@ type Service struct {
 	inspector     inspection.Node
 	recorder      *inspection.Recorder
 
-	jobsVersion atomic.Bool // see hasJobs
-
 	scanning chan struct{} // held during a scan of all names
 
 	leaseRefusals   leaseRefusals
@@ -145,9 +143,6 @@ type Caller struct {
 	// RetriesByOwner makes an acquire with an owner continue that owner's earlier attempt, even
 	// without a session. It is set for HTTP requests, and is valid only with Do.
 	RetriesByOwner bool
-	// NeedsJobsVersion refuses jobs before the finalization, when a client would have to repeat an
-	// unchecked grant and cancel an acquire that is done. It is set for HTTP requests.
-	NeedsJobsVersion bool
 }
 
 // actor identifies the caller in logs and lock histories.
@@ -194,11 +189,6 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.killed, cancel)()
-	if first := call.First; first != nil {
-		reply := s.execute(ctx, lane, first.Op)
-		s.Observe(who, first.Op, &reply)
-		first.Answered(reply)
-	}
 	reply := s.execute(ctx, lane, call.Op)
 	s.Observe(who, call.Op, &reply)
 	return call.Answered(reply)

@@ -131,24 +131,6 @@ test('a filter finds a part of a name in any case, on every page', async () => {
   }
 });
 
-test('a filter with ? works while nodes of release 0.14 may respond', async () => {
-  await hold('mixed:1', 'mixed:22');
-  await visit('#/locks', async (page) => {
-    await page.route((url) => url.searchParams.has('utf8'),
-      (route) => route.fulfill({ status: 400, json: { code: 'bad_request', message: 'utf8' } }));
-    await page.route((url) => url.pathname === '/status', async (route) => {
-      const status = await (await route.fetch()).json();
-      await route.fulfill({ json: { ...status, machine_version: 15 } });
-    });
-    await page.reload();
-    await page.getByRole('link', { name: 'mixed:1' }).waitFor();
-    await page.getByRole('searchbox').fill('mixed:?2');
-    await page.getByRole('link', { name: 'mixed:1' }).waitFor({ state: 'detached' });
-    await page.getByRole('link', { name: 'mixed:22' }).waitFor();
-    await page.unrouteAll({ behavior: 'ignoreErrors' });
-  });
-});
-
 test('a filter as long as a pattern may be finds its name', async () => {
   const names = [120, 130, 600].map((length) => `${length}:${'Ab'.repeat(length / 2)}`);
   await hold(...names);

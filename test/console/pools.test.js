@@ -180,22 +180,3 @@ test('a worker waits after an early death, and another is drained', async () => 
     await workers.getByText('Leaving').waitFor();
   });
 });
-
-test('a pool is shown without the fields that need the finalization', async () => {
-  await create('older', 6);
-  const { member } = await join('older', 'away');
-  await dev.cli('POOL.LEAVE', ...member, 'RESTART', '600000');
-  const added = new RegExp('^(unserved|parked|suspect|silent|unhealthy|waiting_|failing|lost|' +
-    'last_lost|wait_|shared_failure|status|basic)');
-  await onPage(browser, dev.url, async (page) => {
-    await page.route('**/v1/pools/older', async (route) => route.fulfill({
-      json: JSON.parse(await (await route.fetch()).text(),
-        (key, value) => (added.test(key) ? undefined : value)),
-    }));
-    await page.goto(`${dev.url}#/pools/older`);
-    await page.getByRole('table', { name: 'Workers' }).getByText('Offline').waitFor();
-    await warning(page, '6 partitions are unserved').waitFor();
-    assert.doesNotMatch(await page.locator('.pool').innerText(), /NaN|undefined/);
-    await page.unrouteAll({ behavior: 'wait' });
-  });
-});

@@ -107,7 +107,7 @@ func (s *serving) answer(ctx context.Context, f frame) error {
 		}
 		handler.Forward(ctx, s.remote.NodeID, f.payload, respond)
 	case f.method == methodTerm && s.purpose == PurposeProbe:
-		s.respond(f, encodeTermAnswer(handler.Term(), f.payload), nil)
+		s.respond(f, encodeTermAnswer(handler.Term()), nil)
 	case f.method == methodLostLeader && s.purpose == PurposeProbe:
 		question, err := decodeLostLeaderQuestion(f.payload)
 		if err != nil {
@@ -216,31 +216,26 @@ func (s *serving) fail(err error) {
 	s.waiting = nil
 }
 
-// askUnstopped is the question for a term that also asks for TermAnswer.UnstoppedMs. Release 0.14
-// sends an empty question, ignores this one, and accepts only answers without that field.
+// askUnstopped is the question for a term. Without it, release 0.15 omits TermAnswer.UnstoppedMs.
 const askUnstopped = 1
 
-func encodeTermAnswer(answer TermAnswer, question []byte) []byte {
-	payload := binary.BigEndian.AppendUint64(make([]byte, 0, 24), answer.Term)
+const termAnswerBytes = 24
+
+func encodeTermAnswer(answer TermAnswer) []byte {
+	payload := binary.BigEndian.AppendUint64(make([]byte, 0, termAnswerBytes), answer.Term)
 	payload = binary.BigEndian.AppendUint64(payload, uint64(answer.WallUnixMs))
-	if len(question) == 0 {
-		return payload
-	}
 	return binary.BigEndian.AppendUint64(payload, uint64(answer.UnstoppedMs))
 }
 
 func decodeTermAnswer(payload []byte) (TermAnswer, error) {
-	if len(payload) != 16 && len(payload) != 24 {
+	if len(payload) != termAnswerBytes {
 		return TermAnswer{}, fmt.Errorf("a term answer of %d bytes is malformed", len(payload))
 	}
-	answer := TermAnswer{
-		Term:       binary.BigEndian.Uint64(payload),
-		WallUnixMs: int64(binary.BigEndian.Uint64(payload[8:])),
-	}
-	if len(payload) == 24 {
-		answer.UnstoppedMs = int64(binary.BigEndian.Uint64(payload[16:]))
-	}
-	return answer, nil
+	return TermAnswer{
+		Term:        binary.BigEndian.Uint64(payload),
+		WallUnixMs:  int64(binary.BigEndian.Uint64(payload[8:])),
+		UnstoppedMs: int64(binary.BigEndian.Uint64(payload[16:])),
+	}, nil
 }
 
 func encodeLostLeaderQuestion(question LostLeaderQuestion) []byte {

@@ -24,7 +24,6 @@ func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	waits := false
 	// LOCK.AWAIT needs no secret, so it must not let a client end the wait of another.
 	_, onlyReads := call.Op.(command.HoldOutcome)
-	c.runFirst(call, argumentBytes)
 	c.run(call.Op, argumentBytes, func(_ *connection, reply command.Reply) answer {
 		reply = call.Answered(reply)
 		if waiter, waits = native.WaiterOf(reply); waits && !onlyReads {

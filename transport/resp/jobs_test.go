@@ -1,35 +1,22 @@
 package resp
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/access"
-	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
-	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// beforeJobs is the machine version of a cluster whose upgrade is not finalized.
-const beforeJobs = command.VersionJobs - 1
-
-// aroundFinalization runs a test before and after the finalization.
-func aroundFinalization(t *testing.T, change func(*setup), test func(*testing.T, *door)) {
+// atServedVersions runs a test before and after the finalization.
+func atServedVersions(t *testing.T, change func(*setup), test func(*testing.T, *door)) {
 	t.Parallel()
-	for _, version := range []uint32{beforeJobs, command.VersionJobs} {
+	for _, version := range []uint32{command.VersionJobs, fsm.NewestVersion} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) { test(t, openAtVersion(t, version, change)) })
-	}
-}
-
-func (d *door) finalize() {
-	d.t.Helper()
-	raise := []command.Op{command.RaiseVersion{Version: command.VersionJobs}}
-	if _, err := d.node.Execute(context.Background(), d.node.OpenLane(), raise); err != nil {
-		d.t.Fatal(err)
 	}
 }
 
@@ -68,12 +55,6 @@ func (g *guest) lockState(name string) string {
 	return textField(g.t, g.do("LOCK.INFO "+name+" BRIEF"), "state")
 }
 
-// awaitMark waits for the release that follows JOB.DONE before the finalization.
-func (g *guest) awaitMark(mark string) {
-	g.t.Helper()
-	eventually(g.t, mark+" is reserved", func() bool { return g.lockState(mark) == "reserved" })
-}
-
 // markWithLock takes the steps by which a client of release 0.14 marks a tick.
 func (g *guest) markWithLock(mark string) {
 	g.t.Helper()
@@ -82,7 +63,7 @@ func (g *guest) markWithLock(mark string) {
 }
 
 func TestTickRunsOnce(t *testing.T) {
-	aroundFinalization(t, nil, func(t *testing.T, d *door) {
+	atServedVersions(t, nil, func(t *testing.T, d *door) {
 		g := d.dial()
 		first := g.callJob("job", "TICK 1")
 		grant := g.grant(first.acquire(""))
@@ -101,7 +82,7 @@ func TestTickRunsOnce(t *testing.T) {
 }
 
 func TestFailedRunIsNotMarked(t *testing.T) {
-	aroundFinalization(t, nil, func(_ *testing.T, d *door) {
+	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g := d.dial()
 		failed := g.callJob("job", "TICK 1")
 		g.grant(failed.acquire(""))
@@ -111,7 +92,7 @@ func TestFailedRunIsNotMarked(t *testing.T) {
 }
 
 func TestMarkIsAcceptedAfterLoss(t *testing.T) {
-	aroundFinalization(t, nil, func(t *testing.T, d *door) {
+	atServedVersions(t, nil, func(t *testing.T, d *door) {
 		g := d.dial()
 		lost := g.callJob("job", "TICK 1")
 		grant := g.grant(lost.acquire(""))
@@ -125,14 +106,10 @@ func TestMarkIsAcceptedAfterLoss(t *testing.T) {
 	})
 }
 
-func TestDefaultKeepDependsOnVersion(t *testing.T) {
-	aroundFinalization(t, nil, func(_ *testing.T, d *door) {
+func TestMarkLasts26HoursByDefault(t *testing.T) {
+	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g, keep := d.dial(), 26*time.Hour
-		if d.node.Machine().Version() == beforeJobs {
-			keep = 24 * time.Hour
-		}
 		g.callJob("job", "TICK 1").succeed()
-		g.awaitMark("job#once:1")
 		d.node.Advance(keep - time.Millisecond)
 		g.wantPrefix(g.callJob("job", "TICK 1").acquire(""), "-DONE ")
 		d.node.Advance(time.Millisecond)
@@ -141,12 +118,11 @@ func TestDefaultKeepDependsOnVersion(t *testing.T) {
 }
 
 func TestOldAndNewClientsShareMarks(t *testing.T) {
-	aroundFinalization(t, nil, func(_ *testing.T, d *door) {
+	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g := d.dial()
 		g.markWithLock("job#once:old")
 		g.wantPrefix(g.callJob("job", "TICK old").acquire(""), "-DONE ")
 		g.callJob("job", "TICK new").succeed()
-		g.awaitMark("job#once:new")
 		for _, tick := range []string{"old", "new"} {
 			force := "LOCK.FORCE job#once:" + tick + " REASON again"
 			g.wantPrefix(force, "-NOTHELD ")
@@ -159,7 +135,7 @@ func TestOldAndNewClientsShareMarks(t *testing.T) {
 }
 
 func TestBlockingWaitSeesMarkOfOldClient(t *testing.T) {
-	aroundFinalization(t, nil, func(t *testing.T, d *door) {
+	atServedVersions(t, nil, func(t *testing.T, d *door) {
 		g := d.dial()
 		old := g.grant("LOCK.ACQUIRE job PX 60000")
 		waiter, _ := d.block(g.callJob("job", "TICK 1").acquire("WAIT 9000"))
@@ -172,7 +148,7 @@ func TestBlockingWaitSeesMarkOfOldClient(t *testing.T) {
 }
 
 func TestWaiterTakesOverFailedRun(t *testing.T) {
-	aroundFinalization(t, nil, func(_ *testing.T, d *door) {
+	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g := d.dial()
 		failed, next := g.callJob("job", "TICK 1"), g.callJob("job", "TICK 1")
 		g.grant(failed.acquire(""))
@@ -201,67 +177,15 @@ func TestMarkEndsWaits(t *testing.T) {
 }
 
 func TestShortGrantOfJobHasBegan(t *testing.T) {
-	aroundFinalization(t, nil, func(_ *testing.T, d *door) {
+	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g := d.dial().hello3()
 		g.want("CLIENT CAPA CONCURRENT SHORT-GRANTS", "+OK")
 		g.callJob("job", "TICK 1").succeed()
 	})
 }
 
-// A pushed grant from before the finalization was not checked, so its client repeats the acquire.
-func TestWaitAcrossFinalization(t *testing.T) {
-	t.Parallel()
-	for _, finalizes := range []bool{false, true} {
-		for tick, isDone := range map[string]bool{"1": true, "2": false} {
-			d := openAtVersion(t, beforeJobs, nil)
-			g, pushed := d.dial(), d.dial().hello3()
-			first, second := g.callJob("job", "TICK 1"), pushed.callJob("job", "TICK "+tick)
-			grant := g.grant(first.acquire(""))
-			wait := second.acquire("WAIT 9000 ASYNC")
-			field(t, pushed.do(wait), "queued")
-			if finalizes {
-				d.finalize()
-			}
-			g.want(first.done(grant), "+OK")
-			if got := show(pushed.next()); !strings.Contains(got, `"granted"`) ||
-				strings.Contains(got, "began_ms") {
-				t.Fatalf("the push is %s", got)
-			}
-			if isDone {
-				pushed.wantShown(wait, `{"cancel":true`, "token")
-				if state := g.lockState("job"); state != "held" {
-					t.Errorf("the node has ended a hold that may be in use: it is %s", state)
-				}
-				g.want("LOCK.CANCEL job NUMBER 1 "+second.session, "+OK")
-			} else {
-				g.want(second.done(pushed.grant(wait)), "+OK")
-			}
-			g.callJob("job", "TICK 3").succeed()
-			g.wantPrefix(g.callJob("job", "TICK "+tick).acquire(""), "-DONE ")
-		}
-	}
-}
-
-func TestWhatNeedsFinalization(t *testing.T) {
-	withDelayCluster(t, 1, beforeJobs, func(c delayCluster) {
-		g := c.connect(0)
-		for _, line := range []string{
-			g.callJob("job", "PERIOD 1000").acquire(""),
-			g.callJob("job", "PERIOD 1000").acquire("WAIT 100"),
-			g.callJob("job", "PERIOD 1000").acquire("WAIT 100 ASYNC"),
-			g.callJob("job", "TICK 1 KEEP 86400001").acquire(""),
-			"LOCK.ACQUIRE job TICK 1 PX 1000",
-			"JOB.DONE job 1 PERIOD 1000 BEGAN 1",
-		} {
-			g.wantShown(line, "needs the finalization", "token")
-		}
-		g.callJob("job", "TICK 1 KEEP 86400000").succeed()
-		g.wantPrefix(g.callJob("job", "TICK 1").acquire(""), "-DONE ")
-	})
-}
-
 func TestBadJobRequestsChangeNothing(t *testing.T) {
-	aroundFinalization(t, nil, func(t *testing.T, d *door) {
+	atServedVersions(t, nil, func(t *testing.T, d *door) {
 		g := d.dial()
 		session := "SESSION " + g.session("PX 60000")
 		before := d.node.Entries()
@@ -297,7 +221,7 @@ func TestJobsNeedOnlyPermissionsOfOnce(t *testing.T) {
 			{Name: "reader", Passwords: []string{"x"}, Commands: []string{"lock.info"}},
 		}
 	}
-	aroundFinalization(t, users, func(_ *testing.T, d *door) {
+	atServedVersions(t, users, func(_ *testing.T, d *door) {
 		app, reader := d.dial(), d.dial()
 		app.want("AUTH app x", "+OK")
 		reader.want("AUTH reader x", "+OK")
@@ -311,7 +235,7 @@ func TestJobsNeedOnlyPermissionsOfOnce(t *testing.T) {
 }
 
 func TestQuotaRefusesNeitherMarkNorDone(t *testing.T) {
-	aroundFinalization(t, withQuota(access.Quota{Locks: 1, Sessions: 3}), func(_ *testing.T, d *door) {
+	atServedVersions(t, withQuota(access.Quota{Locks: 1, Sessions: 3}), func(_ *testing.T, d *door) {
 		g := d.dial()
 		g.want("AUTH few x", "+OK")
 		first, second, late := g.callJob("a", "TICK 1"), g.callJob("b", "TICK 1"),
@@ -376,7 +300,7 @@ func TestOperatorsListAndForgetJobs(t *testing.T) {
 
 // The runs of one connection share their commits, as plain acquires and closes do.
 func TestRunsShareLogEntries(t *testing.T) {
-	for _, version := range []uint32{beforeJobs, command.VersionJobs} {
+	for _, version := range []uint32{command.VersionJobs, fsm.NewestVersion} {
 		withDelayCluster(t, 1, version, func(c delayCluster) {
 			const runs = 100
 			g := c.connect(0)
@@ -405,26 +329,4 @@ func TestRunsShareLogEntries(t *testing.T) {
 			}
 		})
 	}
-}
-
-// unraisedNode is a follower that applies the raise of the machine version only in a Sync.
-type unraisedNode struct{ syncFirstNode }
-
-func (n *unraisedNode) Status() transport.Status {
-	status := n.Node.Status()
-	if !n.synced.Load() {
-		status.MachineVersion = beforeJobs
-	}
-	return status
-}
-
-func TestLaggingNodeContinuesRunWithSameOps(t *testing.T) {
-	t.Parallel()
-	node := &unraisedNode{syncFirstNode{Node: transporttest.NewFrozenNode()}}
-	current := openDoorOver(t, node.Node, nil).dial()
-	lagging := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
-	current.callJob("job", "TICK 1").succeed()
-	late := current.callJob("job", "TICK 1").acquire("")
-	current.wantPrefix(late, "-DONE ")
-	lagging.wantShown(late, "-DONE ", "cancel")
 }

@@ -69,7 +69,6 @@ func calls(name string) func(*connection, [][]byte) {
 		case !call.Renews.IsZero():
 			c.renew(call, sizeOf(argv))
 		case call.Wait == nil:
-			c.runFirst(call, sizeOf(argv))
 			c.run(call.Op, sizeOf(argv), finisherOf(call))
 		case c.carriesKeepalives && call.Wait.Option() != "":
 			option := call.Wait.Option()
@@ -79,16 +78,6 @@ func calls(name string) func(*connection, [][]byte) {
 		default:
 			c.waitFor(call.Wait)
 		}
-	}
-}
-
-// runFirst adds the first step of a call to the batch, if it has one.
-func (c *connection) runFirst(call native.Call, argumentBytes int) {
-	if first := call.First; first != nil {
-		c.runUnanswered(first.Op, argumentBytes, func(_ *connection, reply command.Reply) answer {
-			first.Answered(reply)
-			return answer{}
-		})
 	}
 }
 

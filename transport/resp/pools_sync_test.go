@@ -21,7 +21,7 @@ import (
 // atBothVersions runs a test before and after the finalization, on simulated time.
 func atBothVersions(t *testing.T, test func(t *testing.T, d *door)) {
 	t.Helper()
-	for _, version := range []uint32{15, fsm.NewestVersion} {
+	for _, version := range []uint32{16, fsm.NewestVersion} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				test(t, openInProcess(t, transporttest.NewFrozenNodeAt(version), nil))
@@ -213,12 +213,6 @@ func TestPoolSyncStoresConditionOnceFinalized(t *testing.T) {
 		w.sync("STARTED UNHEALTHY database FAILING 2")
 		got := operator.do("POOL.SYNC " + w.member + " BASIC")
 		summary := fmt.Sprint(textField(t, got, "status"), " ", field(t, got, "report"))
-		if d.node.Machine().Version() < fsm.NewestVersion {
-			if summary != "active 0" {
-				t.Errorf("before the finalization: %s", show(got))
-			}
-			return
-		}
 		late := operator.do("POOL.SYNC " + w.member + " REPORT 1 STARTED LEAVING")
 		if summary != "unhealthy 2" || field(t, got, "basic") != 1 || show(late) != show(got) ||
 			field(t, operator.do("POOL.INFO p"), "failing_functions") != 2 {

@@ -69,7 +69,6 @@ type reporter struct {
 
 	sent        Request // the latest request
 	last        Report  // the latest report
-	stored      uint64  // see Assignment.Report
 	mayHaveLeft bool
 }
 
@@ -116,8 +115,7 @@ func (s *State) Failed(definite bool) {
 func (r Request) leaves() bool { return r.Restart || r.Report != nil && r.Report.Leaving }
 
 // confirm follows a valid reply.
-func (s *State) confirm(stored uint64) {
-	s.stored = stored
+func (s *State) confirm() {
 	s.mayHaveLeft = s.mayHaveLeft || s.sent.leaves()
 	// The cluster may have cancelled a preparation and begun it again. If it has just ignored the
 	// same pairs, they wait for Poll, so that the worker does not send reports in a loop.
@@ -138,10 +136,8 @@ func (s *State) MayHaveLeft() bool { return s.mayHaveLeft }
 func (s *State) Outdate() { s.outdated = true }
 
 // Unconfirmed reports whether the cluster lacks a part of the worker's state that Poll repeats.
-// Before the finalization of an upgrade, the cluster stores no health.
 func (s *State) Unconfirmed() bool {
-	return len(s.released) > 0 || len(s.readyPairs()) > 0 || s.unhealthy != s.last.Unhealthy ||
-		(s.unhealthy != "" || s.failing > 0) && s.stored < s.last.Number
+	return len(s.released) > 0 || len(s.readyPairs()) > 0 || s.unhealthy != s.last.Unhealthy
 }
 
 // Poll follows a time without requests.

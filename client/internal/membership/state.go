@@ -57,7 +57,6 @@ type Pair struct {
 type Assignment struct {
 	Epoch      string
 	Partitions int
-	Report     uint64 // the number of the last report that the cluster has stored
 	Owned      []Pair
 	Draining   []int
 	Incoming   []Incoming
@@ -92,7 +91,7 @@ func (s *State) Answered(a Assignment) ([]Action, error) {
 		return s.owned[partition] != token
 	})
 	actions := s.reconcileAll()
-	s.confirm(a.Report)
+	s.confirm()
 	return actions, nil
 }
 

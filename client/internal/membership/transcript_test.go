@@ -75,7 +75,7 @@ func (w *worker) apply(t *testing.T, d *datadriven.TestData) ([]membership.Actio
 		*w = worker{State: membership.New("9-0", 8, d.HasArg("starting"))}
 	case "answer":
 		a := membership.Assignment{
-			Epoch: "9-0", Partitions: 8, Report: uint64(number("report")), Owned: pairs(t, d, "owned"),
+			Epoch: "9-0", Partitions: 8, Owned: pairs(t, d, "owned"),
 		}
 		d.MaybeScanArgs(t, "epoch", &a.Epoch)
 		d.MaybeScanArgs(t, "draining", &a.Draining)

@@ -47,7 +47,7 @@ type answer struct {
 	Joins bool `json:"joins,omitempty"`
 	// Restored answers askCluster with Config.Restored.
 	Restored bool `json:"restored,omitempty"`
-	// Cluster answers askJoin. Older builds do not send it.
+	// Cluster answers askJoin.
 	Cluster *Description `json:"cluster,omitempty"`
 	// Known and Voters answer askJoin: whether the id is taken, and whom to ask beside this node.
 	Known  bool             `json:"known,omitempty"`

@@ -15,12 +15,12 @@ func TestCheckFloor(t *testing.T) {
 		agreed           []byte
 		allowed, certain bool
 	}{
-		"all agree":               {agreed: []byte{15, 16, 15}, allowed: true},
-		"one voter is silent":     {agreed: []byte{15, 15, silent}, allowed: true},
-		"most members are silent": {agreed: []byte{15, 15, silent, silent, silent}, allowed: true},
-		"most voters are silent":  {agreed: []byte{15, silent, silent, 15, 15}},
-		"a voter objects":         {agreed: []byte{15, 15, 14}, certain: true},
-		"a non-voter objects":     {agreed: []byte{15, 15, 15, 14}, certain: true},
+		"all agree":               {agreed: []byte{16, 17, 16}, allowed: true},
+		"one voter is silent":     {agreed: []byte{16, 16, silent}, allowed: true},
+		"most members are silent": {agreed: []byte{16, 16, silent, silent, silent}, allowed: true},
+		"most voters are silent":  {agreed: []byte{16, silent, silent, 16, 16}},
+		"a voter objects":         {agreed: []byte{16, 16, 15}, certain: true},
+		"a non-voter objects":     {agreed: []byte{16, 16, 16, 15}, certain: true},
 	} {
 		var replies []peers.Reply[[]byte]
 		for i, version := range c.agreed {

@@ -32,8 +32,8 @@ func (s *service) change(arguments ...string) {
 // forbidFounding is the last step of an installation.
 func (s *service) forbidFounding() { s.change("--formed") }
 
-// olderRelease is the last one whose newest machine version is 15.
-const olderRelease = "0.14"
+// olderRelease is the last one whose newest machine version is 16.
+const olderRelease = "0.15"
 
 // foundWithOlderRelease founds a cluster with fixed members, and adopts the bundle by restarts in
 // place. Only such a cluster waits for a finalization: if its founders could have run a newer

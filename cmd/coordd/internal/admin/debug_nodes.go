@@ -219,8 +219,6 @@ func fetch(
 		return content, err
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return nil, fmt.Errorf("%w (%s)", errNoOperator, response.Status)
-	case http.StatusNotFound:
-		return nil, errors.New("the node does not serve it; its build may be too old")
 	}
 	return nil, fmt.Errorf("%s: %.200s", response.Status, content)
 }

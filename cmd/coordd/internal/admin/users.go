@@ -22,9 +22,8 @@ var UsersCommand = options.Command{
 		"[flags]", "set NAME [flags]", "remove NAME… [flags]", "reset NAME… [flags]",
 	},
 	Details: `Changes go through the Raft log and hold on every node. They need an operator and
-a leader. After an upgrade from 0.2 or earlier, run coordd upgrade finalize first.
-The users files are not written. A user that the log
-defines or deletes replaces the user of that name in every users file.
+a leader. The users files are not written. A user that the log defines or deletes
+replaces the user of that name in every users file.
 
 set creates or changes a user, and leaves everything as it is that no flag names. A new
 user needs a password, and may use all names and commands unless flags restrict it.

@@ -71,7 +71,7 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 	}
 	if q.Given("fingerprint") && fingerprint.Value == "" {
 		return options.Usagef("--fingerprint is empty; copy it from coordd lock-info, which prints " +
-			"none for a free lock or before an upgrade is finalized")
+			"none for a free lock")
 	}
 	if _, err := command.ParsePosition(hold.Value); hold.Value != "" && err != nil {
 		return cli.Fail(cli.ExitFailure, fmt.Errorf("--hold %q is not the ID of a hold, such as "+

@@ -284,9 +284,6 @@ func (r *moveRequest) create(ctx context.Context, words []string) error {
 				"MOVE.CREATE", words[0], server.URL(), strconv.Itoa(server.Database),
 			}, prefixes...)...)
 		}
-		if err != nil && strings.Contains(err.Error(), "unknown command") {
-			return errors.New("this cluster is too old for moves; upgrade all its nodes first")
-		}
 		record := move.ParseRecord(reply)
 		if err == nil {
 			fmt.Fprintf(r.Env.Stdout, "%[1]s is served by %[2]s. Next: coordd proxy %[1]s\n",

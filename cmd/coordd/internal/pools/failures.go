@@ -2,8 +2,7 @@ package pools
 
 import "github.com/coordd/coordd/transport/resp/wire"
 
-// Failures is what is wrong in a pool. A cluster whose upgrade to 0.15 is not finalized reports
-// none of it. The lists are present only when one pool was asked for.
+// Failures is what is wrong in a pool. The lists are present only when one pool was asked for.
 type Failures struct {
 	// Unserved partitions are not parked, and have no owner or a silent or unhealthy one.
 	Unserved         int `json:"unserved,omitempty"`
@@ -76,9 +75,6 @@ func readFailures(f wire.Fields, now int64) Failures {
 		WaitEndsInMs:  f.Until("wait_until_ms", now).Milliseconds(),
 		SharedFailure: f.Flag("shared_failure"),
 	}
-	if !f.Has("unserved") {
-		failures.Unserved = f.Count("free")
-	}
 	for _, p := range f.Maps("parked_partitions") {
 		failures.ParkedPartitions = append(failures.ParkedPartitions, ParkedPartition{
 			Partition: p.Count("partition"), Reason: p.Text("reason"), Actor: p.Text("actor"),
@@ -101,16 +97,9 @@ func readFailures(f wire.Fields, now int64) Failures {
 }
 
 func readCondition(w wire.Fields, now int64) Condition {
-	c := Condition{
+	return Condition{
 		Status: w.Text("status"), SilentMs: w.Number("silent_ms"), Unhealthy: w.Text("unhealthy"),
 		UnhealthyMs:  w.Since("unhealthy_since_ms", now).Milliseconds(),
 		WaitEndsInMs: w.Until("waiting_until_ms", now).Milliseconds(), Failing: w.Count("failing"),
 	}
-	if c.Status == "" { // before the finalization
-		c.Status = w.Text("state")
-		if c.Status == "active" && w.Flag("starting") {
-			c.Status = "starting"
-		}
-	}
-	return c
 }

@@ -41,15 +41,6 @@ func TestReadPool(t *testing.T) {
 	}
 }
 
-func TestReadPoolBeforeFinalization(t *testing.T) {
-	pool := ReadPool(mapping("free", 3, "workers", array(
-		mapping("state", "active", "starting", 1), mapping("state", "leaving", "starting", 1))))
-	if pool.Unserved != 3 || pool.Workers[0].Status != "starting" ||
-		pool.Workers[1].Status != "leaving" {
-		t.Errorf("%+v", pool)
-	}
-}
-
 // What an older or newer cluster leaves out, or spells otherwise, is nothing and no fault.
 func TestReadNonsense(t *testing.T) {
 	for _, value := range []wire.Value{{}, text("x"), array(integer(1)), mapping("partitions", -3, "workers", "no list", "changes", array(integer(1), integer(2)))} {

@@ -47,20 +47,18 @@ func (h *hold) woken() {
 	}
 }
 
-// mark returns the name under which clients of 0.14 find a finished tick.
+// mark returns the name of the mark of a finished tick.
 func mark(job, tick string) string { return job + "#once:" + tick }
 
 // once begins a call of once. Its wait is zero unless the options have another.
 func (l locker) once(job, tick string, options ...fields) *hold {
 	l.r.Helper()
-	l.r.needsJobsAndPools()
 	return l.start(job, append([]fields{noWait, {"tick": tick}}, options...)...)
 }
 
 // oncePer is like once, with a period instead of a tick.
 func (l locker) oncePer(job string, period time.Duration, options ...fields) *hold {
 	l.r.Helper()
-	l.r.needsJobsAndPools()
 	return l.start(job, append([]fields{noWait, {"period_ms": period}}, options...)...)
 }
 

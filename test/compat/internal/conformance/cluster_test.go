@@ -64,10 +64,7 @@ func prepareCluster(
 	}
 	permissions := map[string]string{
 		user: leastCommands, fullUser: fullCommands, routerUser: routerCommands,
-	}
-	// The nodes of 0.14 refuse a file that names pool.sync.
-	if *releaseFlag != "0.14" && (*releaseFlag != "last" || releases.Last().Name != "0.14") {
-		permissions[workerUser], permissions[poolUser] = workerCommands, poolCommands
+		workerUser: workerCommands, poolUser: poolCommands,
 	}
 	for _, missing := range []string{"open", "renew", "acquire", "await", "info"} {
 		permissions["no-"+missing] = withoutCommand(missing)
@@ -128,20 +125,6 @@ func (r *run) do(command ...string) (reply wire.Value) {
 		return err
 	}))
 	return reply
-}
-
-// hasJobsAndPools reports whether the nodes know the requests that once and pools send.
-func (r *run) hasJobsAndPools() bool {
-	r.Helper()
-	return *releaseFlag == "" || r.do("JOB.LIST", "COUNT", "1").Err() == nil
-}
-
-// needsJobsAndPools skips the rest of a case on the nodes of a release without those requests.
-func (r *run) needsJobsAndPools() {
-	r.Helper()
-	if !r.hasJobsAndPools() {
-		r.Skip("the nodes must be upgraded first")
-	}
 }
 
 func isError(reply wire.Value, codes ...string) bool {

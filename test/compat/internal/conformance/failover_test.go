@@ -78,7 +78,6 @@ func withBothFaults(t *testing.T, body func(*run, failover)) {
 // Calls without a wait have five seconds, so no other case runs meanwhile.
 func TestEveryCallThroughAFailover(t *testing.T) {
 	withBothFaults(t, func(r *run, f failover) {
-		r.needsJobsAndPools()
 		_, l := r.lockerAt(true)
 		_, stopping := r.lockerAt(true)
 		a, b, c, job := r.numbered(1), r.numbered(2), r.numbered(3), r.numbered(4)

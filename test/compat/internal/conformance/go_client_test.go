@@ -12,7 +12,6 @@ import (
 
 func TestOnceMarksAreSharedWithGo(t *testing.T) {
 	eachAsFullUser(t, func(r *run) {
-		r.needsJobsAndPools()
 		app := r.cluster.App
 		inGo, err := client.NewLocker(client.Options{
 			Endpoints: r.cluster.Endpoints(), TLS: app.TLS, Username: app.User, Password: app.Password,

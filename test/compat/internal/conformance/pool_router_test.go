@@ -198,7 +198,6 @@ func TestWatchKeepsNoProcessAlive(t *testing.T) {
 // because an election can take very long on saturated processors.
 func TestPoolThroughAFailoverAndWithoutAQuorum(t *testing.T) {
 	owner := newRun(t, suite.programs[0])
-	owner.needsJobsAndPools()
 	c := owner.newCluster(3, nil)
 	owner.must(c.Start(t.Context()))
 	type instance struct {

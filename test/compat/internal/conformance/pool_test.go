@@ -36,7 +36,6 @@ const (
 // eachAsPoolUser is like each for a case that uses a pool.
 func eachAsPoolUser(t *testing.T, body func(*run), only ...string) {
 	each(t, func(r *run) {
-		r.needsJobsAndPools()
 		r.user = poolUser
 		body(r)
 	}, only...)

@@ -309,7 +309,6 @@ func TestWorkerNeedsNoWarmUpAndReportsNoLoad(t *testing.T) {
 // The lock has a short TTL, so no other case runs meanwhile.
 func TestBusyPoolDelaysNoRenewal(t *testing.T) {
 	allInterfacesAtOnce(t, func(r *run) {
-		r.needsJobsAndPools()
 		r.user = poolUser
 		p, tap := r.tappedPool(1024, "MOVES", "1024")
 		h := p.lock(r.name, fields{"ttl_ms": shortTTL})

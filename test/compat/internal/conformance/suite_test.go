@@ -25,7 +25,7 @@ import (
 var (
 	interfacesFlag = flag.String("interfaces", allInterfaces, "the interfaces to test")
 	releaseFlag    = flag.String("release", "",
-		`run the nodes of this release, such as 0.14 or "last", instead of the checkout's`)
+		`run the nodes of this release, such as 0.15 or "last", instead of the checkout's`)
 	binaryFlag = flag.String("binary", "", "run this coordd instead of building one")
 	sdkFlag    = flag.String("sdk", "", "test the packages in this folder instead of those in sdk")
 )

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
-	"github.com/coordd/coordd/transport"
 )
 
 const (
@@ -89,26 +87,6 @@ func TestWrongRunsAreRefused(t *testing.T) {
 		message := s.refuse(400, "bad_request", "POST", c.path, c.body).text("message")
 		if !strings.Contains(message, c.field) {
 			t.Errorf("%s: %q does not name %s", c.body, message, c.field)
-		}
-	}
-}
-
-func TestJobsNeedFinalization(t *testing.T) {
-	s := openAtVersion(t, command.VersionJobs-1)
-	s.node.Intercept = func(_ context.Context, ops []command.Op) error { // as a real node does
-		if command.SinceOf(ops[0]) >= command.VersionJobs {
-			return transport.Errorf(command.CodeGeneric, "the machine version is too old")
-		}
-		return nil
-	}
-	id, with := s.session()
-	for _, got := range []answered{
-		s.refuse(400, "bad_request", "POST", acquireNightly, `{"ttl_ms":900,"tick":"a"}`),
-		s.refuse(400, "bad_request", "POST", acquireNightly,
-			fmt.Sprintf(`{"session":%q,"tick":"a"}`, id), with...),
-	} {
-		if !strings.Contains(got.text("message"), "finalization") {
-			t.Errorf("got %v", got.body)
 		}
 	}
 }

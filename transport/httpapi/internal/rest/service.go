@@ -41,7 +41,7 @@ func (a *API) admit(r *http.Request, words []string) (exec *executor, leave func
 		return nil, nil, ofCode(command.CodeNoAuth, login.Required)
 	}
 	caller := native.Caller{Account: account, Address: address(r.RemoteAddr), Agent: r.UserAgent()}
-	caller.RetriesByOwner, caller.NeedsJobsVersion = ownerIdentifiesRetry(r.Header), true
+	caller.RetriesByOwner = ownerIdentifiesRetry(r.Header)
 	caller, leave, refusal := a.config.Native.Enter(r.Context(), caller, argumentsOf(words))
 	if refusal != nil && account.Gone() { // the credentials may be valid for the changed user too
 		return a.admit(r, words)

@@ -1,7 +1,5 @@
 package rest
 
-// The properties about failures in a pool are absent until an upgrade to 0.15 is finalized.
-
 func optionalNumber(name, about string) property {
 	return property{name: name, is: aNumber, rare: true, about: about}
 }

@@ -81,9 +81,6 @@ func (m *Mover) stage(ctx context.Context, record move.Record, pending []string)
 	_, err := m.Cluster.Do(ctx, append([]string{
 		"MOVE.STAGE", record.Name, strconv.FormatInt(record.Attempt, 10),
 	}, pending...)...)
-	if err != nil && strings.Contains(err.Error(), "unknown command") {
-		return errors.New("this cluster is too old to change prefixes; upgrade all its nodes first")
-	}
 	return err
 }
 
@@ -119,8 +116,6 @@ func (m *Mover) checkRevision(ctx context.Context, proxies []Proxy, clients []mo
 	for _, c := range clients {
 		if id, is := strings.CutPrefix(c.Name, m.Record.Label()+move.ControlRole); is {
 			running = append(running, id)
-		} else if c.Name == m.Record.Label()+"control" {
-			return fmt.Errorf("the proxy at %s is too old for added prefixes; upgrade it", c.Address)
 		}
 	}
 	for _, id := range running {

@@ -69,8 +69,7 @@ export function locks(cluster, query) {
     detail: (name, into, signal) => lock(cluster, name, into, signal),
     load: async (search, order, cursor, signal) => {
       const { by = 'name', reversed = false } = columns[order.column];
-      // Before machine version 16, the request may reach a node that refuses the option.
-      const utf8 = search.includes('?') && (cluster.status?.machine_version ?? 16) >= 16;
+      const utf8 = search.includes('?');
       const page = await top({
         by, desc: order.descending !== reversed, contended: contended.checked, cursor,
         count: pageSize, ...(search && { match: pattern(search, maxPatternBytes) }),

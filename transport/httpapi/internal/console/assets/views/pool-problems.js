@@ -1,4 +1,4 @@
-// What is wrong in a pool. Most of these fields are absent until an upgrade to 0.15 is finalized.
+// What is wrong in a pool.
 
 import { el } from '../dom.js';
 import { count, counted, duration, plain, shortName } from '../format.js';
@@ -22,7 +22,7 @@ const poolsListed = 5;
 export function problems(pool) {
   /** @type {[Problem['level'], number | undefined, string, string][]} */
   const counts = [
-    ['bad', pool.unserved ?? pool.free, 'partition is unserved', 'partitions are unserved'],
+    ['bad', pool.unserved, 'partition is unserved', 'partitions are unserved'],
     ['bad', pool.overdue, 'handover is overdue', 'handovers are overdue'],
     ['bad', pool.suspects, 'partition seems to crash its owners',
       'partitions seem to crash their owners'],

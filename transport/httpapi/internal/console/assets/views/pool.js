@@ -113,9 +113,9 @@ function workers(cluster, info, filter) {
   const rows = info.workers.filter(({ worker, zone, address }) =>
     [worker, zone, address].some(matches)).map((worker) => ({
     key: worker.worker,
-    class: statusOf(worker) === 'active' && !worker.failing ? '' : 'warn',
+    class: worker.status === 'active' && !worker.failing ? '' : 'warn',
     values: [worker.worker, worker.zone, worker.owned, worker.target,
-      ...(loads ? [worker.load ?? 0] : []), statusOf(worker), -worker.since_ms],
+      ...(loads ? [worker.load ?? 0] : []), worker.status, -worker.since_ms],
     cells: [
       [el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
         worker.address && el('small', {}, ` ${plain(worker.address)}`)],
@@ -169,13 +169,6 @@ function buttons(cluster, { worker, epoch, state }) {
     cluster.operator && button('evict', 'Evict…', 'Evict'));
 }
 
-/**
- * Nodes report a status only once their upgrade to 0.15 is finalized.
- * @param {Worker} worker
- */
-const statusOf = ({ status, state, starting }) =>
-  status ?? (state === 'active' && starting ? 'starting' : state);
-
 /** @type {Record<string, string>} */
 const statusNames = {
   reserved: 'Offline', silent: 'Silent', leaving: 'Leaving', unhealthy: 'Unhealthy',
@@ -187,7 +180,7 @@ const statusNames = {
  * @param {Pool} info
  */
 function stateOf(worker, info) {
-  const status = statusOf(worker);
+  const { status } = worker;
   const reasons = [
     status === 'reserved' && `Its share is kept for ${remaining(worker.until_ms)}.`,
     worker.silent_ms && `No renewal for ${duration(worker.silent_ms)}.`,
