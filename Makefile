@@ -31,16 +31,16 @@ packages: ## install the packages and the container image, as root on Debian
 	.ci/run packages
 
 .PHONY: changed
-changed: ## check the packages and pages that differ from main, and print the campaigns for them
+changed: ## check the packages and pages that differ from main, and print the areas for them
 	.ci/run changed $(ARGS)
 
 .PHONY: test
-test: ## run the tests that need only Go
+test: ## run the quick tests, which need only Go
 	go test ./...
 
 .PHONY: integration
-integration: ## also run the tests that start processes or need other programs
-	go test -tags integration -timeout 30m ./...
+integration: ## also run the slow tests, and those that start processes or need other programs
+	COORDD_TEST_ALL_CASES=1 go test -tags integration -timeout 30m ./...
 
 .PHONY: repeat
 repeat: ## run the tests that are new or changed since BASE (HEAD), COUNT (100) times
@@ -56,7 +56,7 @@ fuzz: ## run every fuzz target for FUZZ_TIME (5m)
 
 .PHONY: soak
 soak: ## run the property tests with new examples, many of them: ARGS="-rapid.checks=20000"
-	go test -timeout 60m $$(grep -rl --include='*_test.go' internal/testkit/rapidseed . | xargs -n1 dirname | grep -v rapidseed | sort -u) -rapid.seed=0 $(or $(ARGS),-rapid.checks=3000)
+	COORDD_TEST_ALL_CASES=1 go test -timeout 60m $$(grep -rl --include='*_test.go' internal/testkit/rapidseed . | xargs -n1 dirname | grep -v rapidseed | sort -u) -rapid.seed=0 $(or $(ARGS),-rapid.checks=3000)
 
 .PHONY: lint
 lint: ## vet, gofmt, the rules of internal/tidy, and linters on new code
@@ -125,7 +125,7 @@ pages: ## type the commands of every documentation page, and compare what happen
 
 .PHONY: guarantees
 guarantees: ## check the guarantees: the tests, every kind of fault, and guards on real databases
-	go test ./...
+	COORDD_TEST_ALL_CASES=1 go test ./...
 	go run ./test/jepsen-lite suite pr
 	go run -C test/guard . scenarios
 

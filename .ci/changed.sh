@@ -1,28 +1,17 @@
 # Chooses the steps of ".ci/run changed". This file is sourced.
 # shellcheck shell=bash
 
-declare -a campaign_paths=() campaign_names=()
-
-# calls_for PATHS CAMPAIGN... says that a change in one of the files or directories calls for these
-# campaigns.
-calls_for() {
-  require_steps "${@:2}"
-  campaign_paths+=("$1")
-  campaign_names+=("${*:2}")
-}
-
-# campaigns_for FILE... prints the campaigns that the files call for, in the order of .ci/run.
-campaigns_for() {
-  local i path name files
-  local -A wanted=()
+# areas_for FILE... prints the areas that the files call for, each after a space.
+areas_for() {
+  local area path files
   files=$(printf '\n%s/' "$@")
-  for i in "${!campaign_paths[@]}"; do
-    for path in ${campaign_paths[i]}; do
+  for area in "${areas[@]}"; do
+    for path in ${area_paths[$area]}; do
       [[ $files == *$'\n'"$path"/* ]] || continue
-      for name in ${campaign_names[i]}; do wanted[$name]=1; done
+      printf ' %s' "$area"
+      break
     done
   done
-  for name in "${steps[@]}"; do [ -z "${wanted[$name]:-}" ] || printf ' %s' "$name"; done
 }
 
 # changed_files BASE prints the files that differ from the common ancestor of BASE and HEAD, whether
@@ -46,7 +35,7 @@ choose() {
 # choose_changed [BASE] sets "chosen" and "advice" of main.
 choose_changed() {
   [ $# -le 1 ] || { echo 'usage: .ci/run changed [BASE]' >&2; return 2; }
-  local base=${1:-main} listed file kind module packages suffix campaigns language
+  local base=${1:-main} listed file kind module packages suffix called language
   local -a files pages=()
   listed=$(changed_files "$base")
   if [ -z "$listed" ]; then
@@ -85,10 +74,7 @@ choose_changed() {
   if [ "${#pages[@]}" -gt 0 ]; then
     choose pages-changed 900 "${needs[pages]}" go run ./test/pages -optional "${pages[@]}"
   fi
-  campaigns=$(campaigns_for "${files[@]}")
-  advice='This change calls for no campaign.'
-  if [ -n "$campaigns" ]; then
-    advice='If this changes a format, protocol, timeout or safety rule, also run these campaigns:'
-    advice+=$'\n'"  .ci/run$campaigns"
-  fi
+  called=$(areas_for "${files[@]}")
+  advice='This change calls for no area.'
+  [ -z "$called" ] || advice="This change calls for these areas:"$'\n'"  .ci/run$called"
 }

@@ -20,30 +20,79 @@ go_test() {
 # all_modules prints the directory of every module.
 all_modules() { git ls-files go.mod '*/go.mod' | xargs -n1 dirname; }
 
-# tool_packages matches the directories of the test tools in the root module.
-readonly tool_packages='/(internal/(ci|testkit|freeport)|test/(jepsen-lite|load|rules))/'
+# only NAME... prints a pattern for -run that selects exactly these tests. A test in internal/tidy
+# checks that each of them exists.
+only() {
+  local IFS='|'
+  echo "^($*)\$"
+}
 
-# integration_tests product|tools runs the tests that the build tag adds to one of the two groups of
-# packages, without repeating the others.
+# part_of FILE prints the part to which a file with the tag integration belongs. The tests of the
+# part core are default steps, so they must have no upper limit on a time except against a hang.
+part_of() {
+  case ${1#./} in
+    fsm/* | client/each_step_* | internal/lua/* | internal/tidy/* | test/stored/*) echo core ;;
+    raftnode/datadir/* | raftnode/store/* | cmd/coordd/internal/move/mover/*) echo core ;;
+    cmd/coordd/failpoints_* | cmd/coordd/*_disk_*) echo core ;;
+    test/move/*) echo move ;;
+    internal/ci/* | internal/testkit/* | internal/freeport/*) echo tools ;;
+    test/jepsen-lite/* | test/load/* | test/rules/*) echo tools ;;
+    *) echo product ;;
+  esac
+}
+
+# integration_tests PART FLAG... runs the tests that the build tag adds to one part of the root
+# module, without repeating the others.
 integration_tests() {
-  local format='{{range .TestGoFiles}}./{{$.ImportPath}}/{{println .}}{{end}}' names select=-vE
+  local format='{{range .TestGoFiles}}./{{$.ImportPath}}/{{println .}}{{end}}' file
   format+='{{range .XTestGoFiles}}./{{$.ImportPath}}/{{println .}}{{end}}'
-  [ "$1" = product ] || select=-E
-  local -a files packages
-  mapfile -t files < <(comm -13 <(go list -f "$format" ./... | sort) \
-    <(go list -tags integration -f "$format" ./... | sort) |
-    sed 's|github.com/coordd/coordd/||' | grep "$select" "$tool_packages")
+  local -a files=() packages names
+  while read -r file; do
+    [ "$(part_of "$file")" != "$1" ] || files+=("$file")
+  done < <(comm -13 <(go list -f "$format" ./... | sort) \
+    <(go list -tags integration -f "$format" ./... | sort) | sed 's|github.com/coordd/coordd/||')
   mapfile -t packages < <(dirname "${files[@]}" | sort -u)
-  names=$(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' "${files[@]}" | paste -sd '|')
-  COORDD_TEST_FULL=1 go_test . -vet=off -tags integration -run "^($names)\$" "${packages[@]}"
+  mapfile -t names < <(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' "${files[@]}")
+  full go_test . -vet=off -tags integration -run "$(only "${names[@]}")" "${@:2}" "${packages[@]}"
+}
+
+# exclusion_tests runs the tests of the part product that alone notice certain ways to get two
+# holders, and that load cannot fail.
+exclusion_tests() {
+  go_test . -vet=off -tags integration ./raftnode ./cmd/coordd/internal/underlock -run "$(only \
+    TestS34_RolledBackNodeDoesNotVote TestNodeOnCopiedDirectoryStops \
+    TestS31_KeeperIsKilled TestS31_FrontIsKilled)"
+}
+
+# clients_tests runs the cases of the conformance suite in which the command, each client and a
+# Redis library meet a rival, and those that keep a holder from outlasting its lock. With this
+# slack, a case fails by a delay only if something hangs.
+clients_tests() {
+  conformance -slack 15s -parallel 8 -run "$(only \
+    TestExclusiveLock TestRivalWithRedisLibrary TestRivalWithTheCommand TestRivalWithTheGoClient \
+    TestOnceMarksAreSharedBetweenInterfaces TestOnceMarksAreSharedWithGo TestAllClientsShareAPool \
+    TestDeadlineCountsFromTheRequest TestDeadlineIgnoresTheGrant TestMaxHoldCountsFromTheRequest \
+    TestForcedUnlock TestNodeOfAnotherCluster TestTokenKeeps64Bits \
+    TestPartitionIsReleasedAfterItsFunction TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain)"
+}
+
+# postgresql_tests tests the guards on PostgreSQL and SQLite. It leaves out the tests that need the
+# other servers, and those that a pause of a second would fail, because of their idle timeouts.
+postgresql_tests() {
+  local short_timeouts='Gate|GoGuardEndsIdleHolder|NoTimeout'
+  go_test test/guard ./databases -servers postgresql \
+    -skip "RefusalTable|PagesDatabaseCode|$short_timeouts"
 }
 
 # race_tests PATTERN FLAG... runs the short tests of the packages that match. It leaves out those
-# that are slow because of their size rather than their concurrency.
+# that are slow because of their size rather than their concurrency, and those that count the state
+# machine's allocations, to which the detector adds its own.
+# shellcheck disable=SC2030 # each step has its own shell
 race_tests() {
   local large='^Test(Collections.*AtTheLimit|ManyReadersEndTogether|DeadlocksAreThose.*|PoolLimits'
   large+='|PeakKeepsUsefulWorkAndEnds|SlowClusterIsNotTakenForOverloaded'
-  large+='|S11_Every.*|I[0-9]+_.*|PipelinesWithLargeAnswers.*|FollowerCatchesUpOverSlowLink)$'
+  large+='|S11_Every.*|I[0-9]+_.*|PipelinesWithLargeAnswers.*|FollowerCatchesUpOverSlowLink'
+  large+='|AllocationsPerCycleOfGoClient|ProfileAllocations)$'
   local -a packages flags=(-race -vet=off -short -skip "$large" "${@:2}")
   export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 # by default, each process sleeps a second at exit
   mapfile -t packages < <(go list ./... | grep -E "$1" | grep -v 'internal/tidy$')
@@ -159,18 +208,6 @@ check_api() {
   go run -C test/api .
 }
 
-# compile_programs prepares the steps that overlap with --isolate. They cannot download anything,
-# and a compiler would slow down the clusters beside them.
-compile_programs() {
-  go mod download
-  go list -m all >/dev/null # for "go doc" in the pages
-  go run ./internal/ci/prebuild
-  go build ./test/jepsen-lite ./test/pages
-  go build -C test/compat . ./workers/golang
-  go list -export -test -tags integration ./test/jepsen-lite/{platform,year} >/dev/null
-  go list -C test/guard -export -test ./databases >/dev/null
-}
-
 # test_guards leaves out the recipes and the lock packages, which have steps of their own.
 test_guards() {
   local -a packages
@@ -195,6 +232,7 @@ measure_ring() {
   rm -r "$pages"
 }
 
+lint_shell() { shellcheck --external-sources --check-sourced deploy/install .ci/{run,setup,fuzz}; }
 check_workflow() { actionlint .github/workflows/*.yml; }
 
 conformance() { go_test test/compat -vet=off -tags integration ./internal/conformance "$@"; }
@@ -204,6 +242,9 @@ harness() { go run ./test/jepsen-lite "$@"; }
 
 # full COMMAND... runs tests with their full counts; see internal/testkit/testsize.
 full() { COORDD_TEST_FULL=1 "$@"; }
+
+# quick COMMAND... runs only the tests of a plain "go test".
+quick() { COORDD_TEST_ALL_CASES=0 "$@"; }
 
 # swarm_test runs the swarm test of the state machine under the race detector.
 swarm_test() { CGO_ENABLED=1 go_test . -race -vet=off -run '^TestSwarm$' ./fsm "$@"; }

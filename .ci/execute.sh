@@ -1,62 +1,49 @@
 # Runs the steps of .ci/run, alone or at the same time. This file is sourced.
 # shellcheck shell=bash
 
-declare -a failed=() report=() group_lanes=() group_isolated=()
-declare -A group_of=() pids=() started=()
+declare -a failed=() report=() overlaps=()
+declare -A overlap_of=() pids=() started=()
 interrupted=false total_cpu=0
 
-# overlap [--isolate] LANE... lets steps run at the same time. A lane is a list of default steps,
-# which run in that order. The lanes start together when the first of their steps is due, and the
-# next step waits for all of them.
-#
-# With --isolate, only the first lane uses the machine's network. Each step of the others has its
-# own network namespace, so it cannot reach a package registry.
+# overlap LANE... lets steps run at the same time. A lane is a list of default steps, which run in
+# that order. The lanes start together when the first of their steps is due, and the next step waits
+# for all of them.
 overlap() {
-  local isolate=false lane name
-  [ "$1" != --isolate ] || { isolate=true; shift; }
+  local lane name
   for lane; do
     for name in $lane; do
-      if [ "$(kind_of "$name")" != default ] || [ -n "${group_of[$name]:-}" ]; then
+      if [ "${group_of[$name]:-}" != default ] || [ -n "${overlap_of[$name]:-}" ]; then
         echo ".ci/run: $name must be a default step, and in only one lane" >&2
         return 2
       fi
-      group_of[$name]=${#group_lanes[@]}
+      overlap_of[$name]=${#overlaps[@]}
     done
   done
-  group_lanes+=("$(printf '%s\n' "${@//$'\n'/ }")")
-  group_isolated+=("$isolate")
+  overlaps+=("$(printf '%s\n' "${@//$'\n'/ }")")
 }
-
-# shellcheck disable=SC2016 # the inner shell expands it
-readonly in_namespace=(unshare --net bash -c 'ip link set lo up && exec "$@"' bash)
 
 # execute_overlapped NAME... runs steps in order, except for the lanes of "overlap".
 execute_overlapped() {
-  local name group
+  local name index
   local -a lanes
   local -A begun=()
   for name; do
-    group=${group_of[$name]:-}
-    if [ -z "$group" ]; then
-      execute_lanes false "$name"
-    elif [ -z "${begun[$group]:-}" ]; then
-      begun[$group]=1
-      mapfile -t lanes <<<"${group_lanes[group]}"
-      if ${group_isolated[group]} && ! "${in_namespace[@]}" true; then
-        printf '\nThere are no network namespaces, so these steps do not overlap: %s\n' \
-          "${lanes[*]}"
-        lanes=("${lanes[*]}")
-      fi
-      execute_lanes "${group_isolated[group]}" "${lanes[@]}"
+    index=${overlap_of[$name]:-}
+    if [ -z "$index" ]; then
+      execute_lanes "$name"
+    elif [ -z "${begun[$index]:-}" ]; then
+      begun[$index]=1
+      mapfile -t lanes <<<"${overlaps[index]}"
+      execute_lanes "${lanes[@]}"
     fi
   done
 }
 
-# execute_lanes ISOLATE LANE... runs lanes at the same time. The output of a single lane is printed
-# at once. With several, that of each step is printed in one piece when it ends.
+# execute_lanes LANE... runs lanes at the same time. The output of a single lane is printed at once.
+# With several, that of each step is printed in one piece when it ends.
 execute_lanes() {
-  local isolate=$1 quiet=false lane name rest isolated
-  local -a waiting=("${@:2}") current=()
+  local quiet=false lane name rest
+  local -a waiting=("$@") current=()
   [ "${#waiting[@]}" -eq 1 ] || quiet=true
   while true; do
     for lane in "${!waiting[@]}"; do
@@ -68,9 +55,7 @@ execute_lanes() {
       fi
       read -r name rest <<<"${waiting[lane]}"
       if [ -z "$name" ] || $interrupted; then continue; fi
-      isolated=$isolate
-      [ "$lane" -gt 0 ] || isolated=false
-      start_step "$name" "$quiet" "$isolated"
+      start_step "$name" "$quiet"
       current[lane]=$name waiting[lane]=$rest
     done
     [ "${#current[@]}" -gt 0 ] || return 0
@@ -79,13 +64,12 @@ execute_lanes() {
   done
 }
 
-# start_step NAME QUIET ISOLATED starts a step in the background.
+# start_step NAME QUIET starts a step in the background.
 start_step() {
   local name=$1
   local -a prefix=("$scratch/supervise" -limit "${limits[$name]}s" -log "$logs/$name"
     -cpu "$logs/$name.cpu" -quiet="$2")
   [ "$name" != setup ] || prefix+=(-terminal) # sudo may ask for a password
-  ! $3 || prefix+=("${in_namespace[@]}")
   if $2; then printf '\n--> %s has started\n' "$name"; else print_command "$name"; fi
   : >"$logs/$name"
   started[$name]=$SECONDS

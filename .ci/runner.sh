@@ -4,30 +4,43 @@
 source .ci/execute.sh
 source .ci/changed.sh
 
-declare -a steps=() default_steps=()
-declare -A limits=() needs=() commands=()
+# A group is a list of steps: the default steps, an area, or steps that gate nothing.
+declare -a steps=() areas=()
+declare -A limits=() needs=() commands=() members=() group_of=() area_paths=()
+current_group=default
 
-# define NAME SECONDS NEEDS COMMAND... defines a step that is in no list.
+# claim NAME fails if a step or a group has the name already.
+claim() {
+  [[ -v commands[$1] || -v members[$1] ]] || return 0
+  echo ".ci/run: the name $1 is used twice" >&2
+  return 2
+}
+
+# define NAME SECONDS NEEDS COMMAND... defines a step that is in no group.
 define() {
+  claim "$1"
   limits[$1]=$2
   needs[$1]=${3#-}
   commands[$1]=$(printf '%q ' "${@:4}")
 }
 
-# campaign NAME SECONDS NEEDS COMMAND... defines a step that runs when it or "all" is named.
-campaign() {
-  define "$@"
-  steps+=("$1")
+# group NAME begins the steps of a group.
+group() {
+  claim "$1"
+  current_group=$1 members[$1]=''
 }
 
-# measurement NAME SECONDS NEEDS COMMAND... defines a campaign that only prints figures. Every other
-# campaign must be named by a calls_for, which a test in internal/tidy checks.
-measurement() { campaign "$@"; }
+# step NAME SECONDS NEEDS COMMAND... adds a step to the current group.
+step() {
+  define "$@"
+  steps+=("$1")
+  members[$current_group]+=" $1" group_of[$1]=$current_group
+}
 
-# run NAME SECONDS NEEDS COMMAND... defines a step that also runs by default.
-run() {
-  campaign "$@"
-  default_steps+=("$1")
+# area GROUP PATH... makes a group gate a release, and any change in these files or directories.
+area() {
+  areas+=("$1")
+  area_paths[$1]=${*:2}
 }
 
 # explain NAME repeats the part of a failed step's output that is likely to show the cause.
@@ -40,35 +53,31 @@ explain() {
   tail -n 25 "$logs/$1"
 }
 
-kind_of() {
-  if [[ " ${default_steps[*]} " == *" $1 "* ]]; then echo default; else echo campaign; fi
-}
-
 list_steps() {
   local name
   for name in "${steps[@]}"; do
-    printf '%-24s %-9s %s\n' "$name" "$(kind_of "$name")" "${commands[$name]//\\,/,}"
+    printf '%-24s %-13s %s\n' "$name" "${group_of[$name]}" "${commands[$name]//\\,/,}"
   done
 }
 
 # list_tests prints the calls of go_test that the steps make, and runs none of them. The fields are
-# separated by tabs: the step, its kind, the value of COORDD_TEST_FULL, the module and the
+# separated by tabs: the step, its group, the value of COORDD_TEST_FULL, the module and the
 # arguments.
+# shellcheck disable=SC2317 # the steps call these functions
 list_tests() (
   source .ci/checks.sh
   go_test() {
-    local kind
-    kind=$(kind_of "$step")
     local IFS=$'\t'
-    printf '%s\t%s\t%s\t%s\n' "$step" "$kind" "${COORDD_TEST_FULL:-0}" "$*" >&3
+    printf '%s\t%s\t%s\t%s\n' "$step" "${group_of[$step]}" "${COORDD_TEST_FULL:-0}" "$*" >&3
   }
   go() { [ "$1" != list ] || command go "$@"; }
   local step
   local -a words
   for step in "${steps[@]}"; do
     eval "words=(${commands[$step]})"
-    [ "${words[0]}" != full ] || words=("${words[@]:1}")
-    if [[ $(declare -f "${words[0]}") == *go_test* ]]; then (eval "${commands[$step]}") 3>&1 >&2; fi
+    [[ ${words[0]} != @(full|quick) ]] || words=("${words[@]:1}")
+    [[ $(declare -f "${words[0]}") == *@(go_test|conformance\ )* ]] || continue
+    (eval "${commands[$step]}") 3>&1 >&2
   done
 )
 
@@ -99,18 +108,22 @@ check_prerequisites() {
   return 2
 }
 
-# require_steps NAME... fails unless each name is that of a step.
-require_steps() {
-  local name
+# choose_named NAME... adds these steps, and those of these groups, to "chosen" of main.
+choose_named() {
+  local name member
   for name; do
-    if [ -z "$name" ] || [ -z "${commands[$name]:-}" ]; then
-      echo ".ci/run: there is no step $name; \".ci/run list\" prints the steps" >&2
+    if [[ -z $name || -z ${members[$name]:-}${commands[$name]:-} ]]; then
+      echo ".ci/run: there is no step or group $name; \".ci/run list\" prints the steps" >&2
       return 2
     fi
+    for member in ${members[$name]:-$name}; do
+      [[ " ${chosen[*]} " == *" $member "* ]] || chosen+=("$member")
+    done
   done
 }
 
 # prepare creates the directory of this run, and sets the environment of its steps.
+# shellcheck disable=SC2031,SC2089,SC2090 # the go command parses the quotes in GOFLAGS
 prepare() {
   scratch=$(mktemp -d)
   trap 'stop_steps; wait; rm -rf "$scratch"' EXIT
@@ -118,7 +131,7 @@ prepare() {
   export COORDD_TEST_BINARIES=$scratch/binaries # see internal/testkit/localcluster/build.go
   mkdir "$logs" "$COORDD_TEST_BINARIES"
   PATH=$(go env GOPATH)/coordd-tools/bin:$PATH:/usr/sbin:/sbin
-  export COORDD_TEST_ALL_CASES=1 # see internal/testkit/testsize/sample.go
+  export COORDD_TEST_ALL_CASES=1 # see internal/testkit/testsize
   export PIP_COMPILE=0 # compiling everything that pip installs would take a minute
   # With -trimpath, the build cache serves every checkout, also those of released commits. The
   # released programs are built without cgo, and so is everything here except the race detector.
@@ -143,23 +156,21 @@ main() {
   local name overlap=false advice=''
   local -a chosen=()
   case $* in
-    '') chosen=("${default_steps[@]}") overlap=true ;;
-    all) chosen=("${steps[@]}") overlap=true ;;
-    serial) chosen=("${default_steps[@]}") ;;
+    '' | default) choose_named default; overlap=true ;;
+    all) choose_named default "${areas[@]}"; overlap=true ;;
+    serial) choose_named default ;;
+    areas) printf '%s\n' "${areas[@]}"; return ;;
     list) list_steps; return ;;
     tests) list_tests; return ;;
     changed | changed\ *) choose_changed "${@:2}" ;;
-    *)
-      chosen=("$@")
-      require_steps "${chosen[@]}"
-      ;;
+    *) choose_named "$@" ;;
   esac
   check_prerequisites "${chosen[@]}" >&2
   prepare
   define_setup "${chosen[@]}"
   trap interrupt INT TERM HUP
-  execute_lanes false setup
-  if $overlap; then execute_overlapped "${chosen[@]}"; else execute_lanes false "${chosen[*]}"; fi
+  execute_lanes setup
+  if $overlap; then execute_overlapped "${chosen[@]}"; else execute_lanes "${chosen[*]}"; fi
 
   for name in "${failed[@]}"; do explain "$name"; done
   printf '%s\n' '' "${report[@]}" "all steps took $SECONDS s, with $total_cpu s of CPU time"

@@ -1,4 +1,5 @@
-# Runs each step of .ci/run as a job: the default steps for every change, and the campaigns at night.
+# Runs each default step and each area of .ci/run on a machine of its own. At night it runs the
+# steps of the groups soak and planted instead.
 name: CI
 
 on:
@@ -9,10 +10,9 @@ on:
     - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
-      kind:
-        description: The steps to run
-        type: choice
-        options: [default, campaign]
+      nightly:
+        description: Run the long searches and the planted bugs
+        type: boolean
 
 permissions:
   contents: read
@@ -27,22 +27,25 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         env:
-          KIND: ${{ inputs.kind || (github.event_name == 'schedule' && 'campaign' || 'default') }}
+          NIGHTLY: ${{ inputs.nightly || github.event_name == 'schedule' }}
         run: |
-          # The step kubelets needs cgroup v1, which these runners lack.
-          steps=$(.ci/run list | awk -v kind="$KIND" '$2 == kind && $1 != "kubelets" { print $1 }' |
-            jq -Rcn '[inputs]')
-          echo "steps=$steps" >>"$GITHUB_OUTPUT"
+          if [ "$NIGHTLY" = true ]; then
+            # The step kubelets needs cgroup v1, which these runners lack.
+            .ci/run list | awk '$2 ~ /^(soak|planted)$/ && $1 != "kubelets" { print $1 }'
+          else
+            .ci/run list | awk '$2 == "default" { print $1 }'
+            .ci/run areas
+          fi | jq -Rrn '"steps=\([inputs] | tojson)"' >>"$GITHUB_OUTPUT"
 
   step:
     name: ${{ matrix.step }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: 150 # .ci/run has a shorter limit for each step
+    timeout-minutes: 150 # .ci/run has its own limit for each step
     strategy:
       fail-fast: false
       matrix:
@@ -52,13 +55,13 @@ jobs:
       image: golang:1.27-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the linters, the API check and the upgrades need the released commits
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update && apt-get install -y --no-install-recommends bzip2 zstd
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             ~/.cache/go-build
@@ -68,7 +71,7 @@ jobs:
           key: ${{ matrix.step }}-${{ hashFiles('**/go.sum', '.ci/setup') }}-${{ github.sha }}
           restore-keys: ${{ matrix.step }}-${{ hashFiles('**/go.sum', '.ci/setup') }}-
       - name: Install micromamba, with which .ci/setup installs what Debian lacks
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run "$STEP"
@@ -79,21 +82,21 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - run: go test ./...
         env:
-          COORDD_TEST_ALL_CASES: "1" # no other job runs the sampled cases on macOS
+          COORDD_TEST_ALL_CASES: "1" # no other job runs the slow tests on macOS
 
   # This is not a step of .ci/run, because it needs the online database of vulnerabilities.
   govulncheck:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27" # the newest patch release, because the standard library is checked too
           check-latest: true

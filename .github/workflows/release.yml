@@ -22,23 +22,23 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: deploy/verify tag "$GITHUB_REF_NAME"
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27" # the newest patch release, because the program contains its TLS code
           check-latest: true
           cache: false # other workflows can write to the cache
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: "25"
@@ -48,7 +48,7 @@ jobs:
       - run: deploy/verify files dist
       # An artifact loses the modes of its files, so the image's program travels in an archive.
       - run: tar -cf release.tar dist deploy/container
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release.tar
@@ -62,7 +62,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: tar -xf release.tar
@@ -87,7 +87,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: tar -xf release.tar

@@ -17,14 +17,14 @@ import (
 	"github.com/coordd/coordd/internal/testkit"
 )
 
-// prelude loads the runner without its set-up. "step NAME SCRIPT" defines a step that runs in $DIR,
-// and can wait there for another step's file.
+// prelude loads the runner without its set-up. "script NAME TEXT" defines a step that runs in
+// $DIR, and can wait there for another step's file.
 const prelude = `set -euo pipefail
 source .ci/runner.sh
 define_setup() { define setup 60 - true; }
 await() { until [ -e "$1" ]; do sleep 0.02; done; }
 export -f await
-step() { run "$1" "${LIMIT:-120}" - bash -euc "cd \$DIR; $2"; }
+script() { step "$1" "${LIMIT:-120}" - bash -euc "cd \$DIR; $2"; }
 `
 
 // runner is a run of made-up steps.
@@ -81,11 +81,11 @@ func (r *runner) expectEnded(name string) {
 
 func TestLanesOverlapAndKeepTheirOutputApart(t *testing.T) {
 	start(t, `
-step before 'touch before'
-step a 'test -e before; echo a1; touch a1; await b1; echo a2 >&2; touch a2'
-step after 'test -e b2; test -e c'
-step b 'await a1; echo b1; touch b1; await a2; echo b2; sleep 0.5; touch b2; exit 3'
-step c 'test -e b2; touch c'
+script before 'touch before'
+script a 'test -e before; echo a1; touch a1; await b1; echo a2 >&2; touch a2'
+script after 'test -e b2; test -e c'
+script b 'await a1; echo b1; touch b1; await a2; echo b2; sleep 0.5; touch b2; exit 3'
+script c 'test -e b2; touch c'
 overlap a 'b
   c'`).expect(1, "5 passed, 1 failed", `\na1\na2\n<== a: passed`,
 		`\nb1\nb2\nexit status 3\n<== b: FAILED`, `==> b failed:`)
@@ -93,8 +93,8 @@ overlap a 'b
 
 func TestSerialAndNamedStepsDoNotOverlap(t *testing.T) {
 	const steps = `
-step a 'mkdir busy; sleep 0.5; rmdir busy; echo -n a >>order'
-step b 'mkdir busy; sleep 0.5; rmdir busy; echo -n b >>order'
+script a 'mkdir busy; sleep 0.5; rmdir busy; echo -n a >>order'
+script b 'mkdir busy; sleep 0.5; rmdir busy; echo -n b >>order'
 overlap a b`
 	for arguments, order := range map[string]string{"serial": "ab", "b a": "ba"} {
 		r := start(t, steps, strings.Fields(arguments)...)
@@ -104,41 +104,36 @@ overlap a b`
 	}
 }
 
-func TestOnlyTheFirstLaneHasTheMachinesNetwork(t *testing.T) {
-	if err := exec.Command("unshare", "--net", "ip", "link").Run(); err != nil {
-		t.Skip("SKIPPED, not passed: this needs network namespaces: ", err)
+func TestGroupsSelectTheirSteps(t *testing.T) {
+	const steps = `
+area one x; area two y
+add() { for name; do script $name "echo -n $name >>order"; done; }
+add a b
+group one; add c d
+group two; add e
+group soak; add f`
+	for arguments, order := range map[string]string{
+		"": "ab", "all": "abcde", "two one": "ecd", "d one a": "dca", "soak": "f",
+	} {
+		r := start(t, steps, strings.Fields(arguments)...)
+		if r.expect(0, strconv.Itoa(len(order)+1)+" passed, 0 failed"); r.read("order") != order {
+			t.Errorf("%q ran %q, want %q", arguments, r.read("order"), order)
+		}
 	}
-	r := start(t, `
-for name in a b c; do
-  step $name "readlink /proc/self/ns/net >$name; ip link show lo up | grep lo
-    await a; await b; await c"
-done
-overlap --isolate a b c`)
-	r.expect(0, "4 passed, 0 failed")
-	own, _ := os.Readlink("/proc/self/ns/net")
-	if a, b, c := r.read("a"), r.read("b"), r.read("c"); a != own || b == a || c == a || b == c {
-		t.Errorf("the steps ran in %s, %s and %s, and the runner in %s", a, b, c, own)
-	}
-}
-
-func TestStepsDoNotOverlapWithoutNamespaces(t *testing.T) {
-	start(t, `
-unshare() { return 1; }
-for name in a b; do step $name 'mkdir busy; sleep 0.5; rmdir busy'; done
-overlap --isolate a b`).expect(0, "3 passed, 0 failed", "do not overlap: a b")
+	start(t, steps, "areas").expect(0, "one\ntwo")
 }
 
 func TestTimeoutFailsAStepAndEndsItsProcesses(t *testing.T) {
 	r := start(t, `
-LIMIT=5 step hangs 'trap "exit 0" TERM; setsid sleep 600 & echo $! >child; wait'
-step next true`)
+LIMIT=5 script hangs 'trap "exit 0" TERM; setsid sleep 600 & echo $! >child; wait'
+script next true`)
 	r.expect(1, "2 passed, 1 failed", "timed out after 5 s\n<== hangs: FAILED")
 	r.expectEnded("child")
 }
 
 func TestOrphansAreCountedAndEnded(t *testing.T) {
 	r := start(t, `
-step a '( (ulimit -t 2; trap "" XCPU; echo $BASHPID >busy; while :; do :; done) & )
+script a '( (ulimit -t 2; trap "" XCPU; echo $BASHPID >busy; while :; do :; done) & )
   await busy; sleep 0.2; while [ -e /proc/$(cat busy) ]; do sleep 0.2; done
   setsid sleep 600 & echo $! >left'`)
 	r.expect(0, "2 passed, 0 failed", `<== a: passed in \d+ s, with [2-9] s of CPU`)
@@ -153,10 +148,10 @@ func TestSignalStopsAllLanesAfterTheirCleanUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, `
 for name in a b; do
-  step $name "trap 'sleep 1; echo $name >>cleaned' TERM; sleep 600 & echo \$! >$name; wait"
+  script $name "trap 'sleep 1; echo $name >>cleaned' TERM; sleep 600 & echo \$! >$name; wait"
 done
-step c 'echo c >late'
-step d 'echo d >late'
+script c 'echo c >late'
+script d 'echo d >late'
 overlap a 'b c'`)
 			testkit.Eventually(t, 2*time.Minute, "both steps run", func() bool {
 				return r.read("a") != "" && r.read("b") != ""
@@ -176,10 +171,14 @@ overlap a 'b c'`)
 
 func TestWrongNamesAreRefused(t *testing.T) {
 	const lane = "must be a default step, and in only one lane"
-	start(t, "step a true; overlap a typo").expect(2, lane)
-	start(t, "step a true; overlap a a").expect(2, lane)
-	start(t, "calls_for fsm typo").expect(2, "prints the steps")
-	start(t, "step a true", "a", "").expect(2, "prints the steps")
+	start(t, "script a true; overlap a typo").expect(2, lane)
+	start(t, "script a true; overlap a a").expect(2, lane)
+	start(t, "group g; script a true; overlap a").expect(2, lane)
+	start(t, "script a true; script a false").expect(2, "is used twice")
+	start(t, "script a true; group a").expect(2, "is used twice")
+	start(t, "group a; script a true").expect(2, "is used twice")
+	start(t, "script a true; area typo fsm", "all").expect(2, "prints the steps")
+	start(t, "script a true", "a", "").expect(2, "prints the steps")
 	start(t, "", "changed", "no-such-commit").expect(2, `".ci/run changed HEAD"`)
 }
 
@@ -195,11 +194,10 @@ echo ignored.go >.gitignore; echo 'package  a' >ignored.go
 	}
 }
 
-func TestCampaignsFollowTheChangedPaths(t *testing.T) {
+func TestAreasFollowTheChangedPaths(t *testing.T) {
 	start(t, `
-for name in one two three four; do campaign $name 1 - true; done
-calls_for 'a b/c' three one
-calls_for d.md one two
-calls_for 'b/cd b/c/x e' four
-campaigns_for b/c/x.go d.md ee/e/f.go; echo; exit`).expect(0, " one two three")
+area one a b/c d.md
+area two d.md
+area three b/cd b/c/x e
+areas_for b/c/x.go d.md ee/e/f.go; echo; exit`).expect(0, " one two")
 }

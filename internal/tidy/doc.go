@@ -6,7 +6,7 @@
 //     floating-point arithmetic, because replicas must not differ
 //   - links: every relative link in the documentation has a target
 //   - steps: some step of .ci/run reaches every test, build tag and flag that enables tests,
-//     and the default steps reach all tests of "go test ./..."
+//     the default steps reach all tests of "go test ./...", and the tests that a step names exist
 //
 // Each check has a directory in testdata with a tree that breaks its rule, and the expected
 // findings. The suffix ".txt" hides those files from the go command and from the checks.

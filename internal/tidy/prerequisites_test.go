@@ -12,7 +12,7 @@ import (
 
 func TestRunnerStopsWithoutPrerequisites(t *testing.T) {
 	for _, c := range []struct{ name, git, id, possible string }{
-		{"shallow clone", "exit 1", "echo 0", "format faults-power-loss"},
+		{"shallow clone", "exit 1", "echo 0", "format faults-safety"},
 		{"no root", "exit 0", "echo 1000", "format api"},
 		{"neither", "exit 1", "echo 1000", "format"},
 	} {
@@ -23,7 +23,7 @@ func TestRunnerStopsWithoutPrerequisites(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		run := exec.Command("bash", "../../.ci/run", "format", "api", "faults-power-loss")
+		run := exec.Command("bash", "../../.ci/run", "format", "api", "faults-safety")
 		run.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
 		output, err := run.CombinedOutput()
 		if run.ProcessState.ExitCode() != 2 ||

@@ -15,13 +15,16 @@ import (
 
 var (
 	testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
+	// exactNames matches a pattern that lists whole names of tests.
+	exactNames = regexp.MustCompile(`^\^\(((?:Test|Fuzz|Example)[\w|]*)\)\$$`)
 	// rewritingFlag matches the flags that regenerate files. CI must not pass them.
 	rewritingFlag = regexp.MustCompile(`^(rewrite-.*|update|record|pin-texts)$`)
 )
 
 // testRun is one call of "go test" by a step.
 type testRun struct {
-	byDefault bool // the step is no campaign
+	step      string
+	byDefault bool // the step is a default step
 	full      bool // COORDD_TEST_FULL is set
 	module    string
 	patterns  []string // directories relative to the root, which may end in "..."
@@ -38,7 +41,10 @@ func parseTestRuns(listing string) ([]testRun, error) {
 		if len(fields) < 5 {
 			return nil, fmt.Errorf("%q is not a call of go test", line)
 		}
-		run := testRun{byDefault: fields[1] == "default", full: fields[2] == "1", module: fields[3]}
+		run := testRun{
+			step: fields[0], byDefault: fields[1] == "default", full: fields[2] == "1",
+			module: fields[3],
+		}
 		if err := run.parseArguments(fields[4:]); err != nil {
 			return nil, fmt.Errorf("step %s: %w", fields[0], err)
 		}
@@ -140,7 +146,34 @@ func checkSteps(tree *Tree, runs []testRun) (findings []Finding) {
 			return true
 		})
 	}
+	for _, run := range runs {
+		for _, name := range run.missingTests(tree) {
+			text := fmt.Sprintf("step %s names %s, which does not exist", run.step, name)
+			findings = append(findings, Finding{Path: ".ci/run", Text: text})
+		}
+	}
 	return findings
+}
+
+// missingTests returns the tests that the run selects by name, but that none of its files has.
+// "go test" ignores such names, so a renamed test would leave its step unnoticed.
+func (r testRun) missingTests(tree *Tree) []string {
+	if r.run == nil {
+		return nil
+	}
+	list := exactNames.FindStringSubmatch(r.run.String())
+	if list == nil {
+		return nil
+	}
+	missing := strings.Split(list[1], "|")
+	for _, file := range tree.GoFiles() {
+		if file.IsTest() && r.builds(file) {
+			missing = slices.DeleteFunc(missing, func(name string) bool {
+				return bytes.Contains(file.Source, []byte("\nfunc "+name+"("))
+			})
+		}
+	}
+	return missing
 }
 
 func isForOtherSystem(file *File) bool {
