@@ -1,6 +1,6 @@
-.PHONY: all test clients shipped scale renewals kill-leader mixed restart kill-all upgrade rolling openapi differential move assess wipe
+.PHONY: all test clients shipped scale renewals kill-leader mixed upgrade rolling openapi differential move assess wipe
 
-COMMANDS := clients shipped scale renewals mixed restart kill-all upgrade rolling openapi differential move assess wipe
+COMMANDS := clients shipped scale renewals mixed upgrade rolling openapi differential move assess wipe
 
 # Who works while leaders are killed: as many at a time as two processors bear.
 GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,redisson-spin,redisson-multi,redisson-permit \

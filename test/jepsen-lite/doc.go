@@ -4,11 +4,10 @@
 //	locks     a user's own lock code against coordd, Redis and Redlock
 //	run       one run: workloads, nemeses, nodes, a time, a seed; ends with "verdict: valid", "verdict: invalid" or "verdict: unknown"
 //	list      the workloads, nemeses, checkers and suites
-//	suite     many runs: pr, matrix, partial, nightly or release, with a ledger
+//	suite     many runs: pr, partial, availability, voters or jobs, with a ledger
 //	pools     run, for a worker pool of 20 processes and 4,096 partitions
 //	compare   the same faults for coordd and for others
 //	mutants   planted bugs, each of which must be found in nine of ten runs
-//	matrix    the table of a ledger
 //	replay    judges a folder again and prints the command that makes another like it
 //
 // README.md tells what is judged and how to read it; the packages below are history, network,

@@ -45,7 +45,6 @@ func commands() []command {
 			dependencies.Command,
 		},
 		{"mutants", "[flags]", "plant bugs, and demand that they are found", mutantsCommand},
-		{"matrix", "[flags] LEDGER…", "print what ledgers show, as a table, or write it into a document", matrixCommand},
 		{"replay", "DIR", "judge the history of a run again", replayCommand},
 	}
 }

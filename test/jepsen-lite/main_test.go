@@ -21,7 +21,7 @@ func TestWrongCommandLinesSaySoAndDoNothing(t *testing.T) {
 	for _, line := range []string{
 		"", "walk", "run --nemesis nonsense", "run --workload nonsense", "run --nodes 0",
 		"run --duration 1ms", "run --ttl 1ms", "run extra", "run --nonsense", "suite",
-		"suite nonsense", "replay", "replay " + t.TempDir(), "matrix", "run --log-store rocks",
+		"suite nonsense", "replay", "replay " + t.TempDir(), "run --log-store rocks",
 		"run --network pigeons", "run --network namespaces --endpoints 127.0.0.1:1",
 		"run --endpoints 10.0.0.1", "run --nemesis-command ./cut.sh",
 		"compare --docs . --faults failover",

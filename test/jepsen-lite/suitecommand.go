@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -51,8 +50,8 @@ func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error
 		if err := commandline.Parse(set, arguments); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("name a suite first: pr, matrix, partial, availability, voters, "+
-			"nightly or release; %w", errUsage)
+		return "", fmt.Errorf("name a suite first: pr, partial, availability, voters or jobs; %w",
+			errUsage)
 	}
 	chosen, err := suite.Find(arguments[0])
 	if err != nil {
@@ -198,49 +197,4 @@ func runOne(
 	}
 	fmt.Printf("--- %s: %s in %.0f s, report %s\n", one.Name, entry.Verdict, entry.Seconds, filepath.Join(folder, run.ReportFile))
 	return entry
-}
-
-// matrixCommand prints the table of ledgers, or writes it into a document.
-func matrixCommand(_ context.Context, arguments []string) (check.Verdict, error) {
-	set := flag.NewFlagSet("matrix", flag.ContinueOnError)
-	set.SetOutput(os.Stderr)
-	document := set.String("write", "", "replace the table in this document instead of printing it")
-	name := set.String("suite", "", "only runs of this suite")
-	var simulated []string
-	set.Var(commandline.Words{List: &simulated}, "simulated",
-		"ledgers of the simulation, for how often each fault was injected there; files with commas")
-	if err := set.Parse(arguments); err != nil {
-		if errors.Is(err, flag.ErrHelp) {
-			return "", err
-		}
-		return "", fmt.Errorf("%w; %w", err, errUsage)
-	}
-	if set.NArg() == 0 {
-		return "", fmt.Errorf("matrix takes one or more ledgers; %w", errUsage)
-	}
-	var all []suite.Entry
-	for _, path := range set.Args() {
-		entries, err := suite.ReadLedger(path)
-		if err != nil {
-			return "", err
-		}
-		if entries == nil {
-			return "", fmt.Errorf("there is no ledger %s, or nothing in it; %w", path, errUsage)
-		}
-		for _, entry := range entries {
-			if *name == "" || entry.Suite == *name {
-				all = append(all, entry)
-			}
-		}
-	}
-	var plays suite.Plays
-	for _, path := range simulated {
-		if err := plays.ReadPlays(path); err != nil {
-			return "", err
-		}
-	}
-	if *document != "" {
-		return "", suite.WriteMatrix(*document, all, plays)
-	}
-	return "", suite.Matrix(os.Stdout, all, plays)
 }

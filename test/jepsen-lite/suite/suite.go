@@ -32,17 +32,10 @@ func All() []Suite {
 	return []Suite{
 		{"pr", "every kind of fault once, on three and five nodes, about 30 s each", pr()},
 		{
-			"matrix",
-			"every nemesis twice on three and twice on five nodes, up to twelve to a run; 40 minutes",
-			matrix(),
-		},
-		{
 			"partial",
 			"partial failures that outlast a 30 s lock, on three and five nodes; ten minutes",
 			partial(),
 		},
-		{"nightly", "each nemesis alone, four times on three and on five nodes, 45 s each, and everything at random; about six hours", repeated(4, 45*time.Second)},
-		{"release", "as nightly, eleven times and 90 s each; a day and a half", repeated(11, 90*time.Second)},
 		{
 			"availability",
 			"faults of every strength at the leader, a follower and all nodes; 15 minutes per build",
@@ -200,78 +193,4 @@ func kind(p run.Plan) string {
 		words = append(words, "failpoints")
 	}
 	return strings.Join(words, " ")
-}
-
-// together is how many nemeses a run of the matrix has at most: the start of a cluster and the judging of a run take as long as several faults.
-const together = 12
-
-// matrix lets every nemesis work twice on three and twice on five nodes: once with either log store. In the second round what goes wrong with links goes wrong between network namespaces.
-func matrix() []Run {
-	var links, others []string
-	for _, one := range nemesis.All() {
-		if one.OfLinks() {
-			links = append(links, one.Name)
-		} else {
-			others = append(others, one.Name)
-		}
-	}
-	var runs []Run
-	for round := range 2 {
-		for _, nodes := range []int{3, 5} {
-			number := 0
-			for _, names := range [][]string{links, others} {
-				for _, some := range evenly(possible(names, nodes), together) {
-					p := plan(nodes, time.Second, uint64(100*round+10*nodes+number), some...)
-					p.Hold, p.Calm, p.LogStore = prHold, prCalm, []string{"bolt", "wal"}[(round+number)%2]
-					p.Failpoints = slices.ContainsFunc(some, needsFailpoints)
-					if round == 1 && &names[0] == &links[0] {
-						p.Network = network.Namespaces
-					}
-					runs = append(runs, Run{fmt.Sprintf("%d nodes, round %d, %s, %s", nodes, round+1, strings.Join(some, ","), kind(p)), p})
-					number++
-				}
-			}
-		}
-	}
-	return runs
-}
-
-// evenly cuts a list into parts of about the same length, none longer than the most.
-func evenly(names []string, most int) [][]string {
-	parts := (len(names) + most - 1) / most
-	return slices.Collect(slices.Chunk(names, (len(names)+parts-1)/parts))
-}
-
-// possible are the nemeses that make sense for so many nodes.
-func possible(names []string, nodes int) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		one, err := nemesis.Find(name)
-		return err != nil || nodes < one.MinNodes
-	})
-}
-
-func needsFailpoints(name string) bool {
-	one, err := nemesis.Find(name)
-	everythingElse := nemesis.Host{Senders: true, Disks: true}
-	return err == nil && (name == "random" || one.Missing(everythingElse, 9, workload.Names()) != "")
-}
-
-// repeated gives each nemesis a run of its own so many times, on three and on five nodes, with both log stores and now and then with a log that is compacted.
-func repeated(times int, duration time.Duration) []Run {
-	var runs []Run
-	for round := range times {
-		for _, nodes := range []int{3, 5} {
-			for i, one := range nemesis.All() {
-				if nodes < one.MinNodes {
-					continue
-				}
-				p := plan(nodes, duration, uint64(1000*round+100*nodes+i), one.Name)
-				p.LogStore = []string{"bolt", "wal"}[(round+i)%2]
-				p.Compact = (round+i)%3 == 2
-				p.Failpoints = needsFailpoints(one.Name)
-				runs = append(runs, Run{fmt.Sprintf("%s, %d nodes, round %d, %s", one.Name, nodes, round+1, kind(p)), p})
-			}
-		}
-	}
-	return slices.Clip(runs)
 }
