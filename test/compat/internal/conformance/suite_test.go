@@ -34,14 +34,15 @@ const (
 	allInterfaces = "python,asyncio,node,java"
 	// timeout ends a wait for something that must happen, but whose time is not promised.
 	timeout = 40 * time.Second
-	// slack is added to each promised time, for a busy machine.
-	slack = 2 * time.Second
 	// shortTTL suits a hold that the case makes lose its lock, and safeTTL one that must be renewed.
 	shortTTL = 4 * time.Second
 	safeTTL  = 6 * time.Second
 	// defaultParallel is far above the number of cores, because most cases wait.
 	defaultParallel = "24"
 )
+
+// slack is added to each promised time, for a busy machine.
+var slack time.Duration
 
 // suite has what all cases share. It does not change after setUp.
 var suite struct {
@@ -55,6 +56,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", defaultParallel); err != nil {
 		panic(err)
 	}
+	flag.DurationVar(&slack, "slack", 2*time.Second, "how much later a promised time may be")
 	flag.Parse()
 	status := 1
 	if err := setUp(context.Background()); err != nil {
