@@ -14,7 +14,6 @@ import (
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/process"
-	"github.com/coordd/coordd/internal/testkit/releases"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
