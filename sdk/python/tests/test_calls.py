@@ -42,15 +42,15 @@ def test_member_of_an_enum_is_sent_as_its_value(node: FakeNode) -> None:
     assert node.received("LOCK.ACQUIRE")[0][1:4] == ["job", "TICK", "job"]
 
 
-def test_refusal_names_the_permission_and_few_names(node: FakeNode) -> None:
+def test_refusal_has_few_names_and_blames_no_permission_itself(node: FakeNode) -> None:
     node.script = dict.fromkeys(["LOCK.MACQUIRE", "LOCK.INFO"], (b"-NOPERM no access\r\n",))
     locker = Locker(node.address)
     with (
-        pytest.raises(Misconfigured, match=r"and 997 more.*lock\.macquire"),
+        pytest.raises(Misconfigured, match=r"and 997 more: NOPERM no access$"),
         locker.lock(map(str, range(1000)), wait=0),
     ):
         pytest.fail("the block was entered")
-    with pytest.raises(Misconfigured, match=r"job.*lock\.info"):
+    with pytest.raises(Misconfigured, match=r"job.*: NOPERM no access$"):
         locker.holder("job")
 
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
-from conftest import QUEUED, TOKEN, FakeNode, Suspend, encode_map, eventually
+from conftest import TOKEN, FakeNode, Suspend, encode_map, eventually
 
 import coordd.asyncio
 from coordd import Held, Locker, Misconfigured, Outcome, Period
@@ -24,18 +24,6 @@ def test_period_is_sent_with_its_age_and_marked_with_its_begin(node: FakeNode) -
     done = ["JOB.DONE", "job", str(TOKEN), *run, "BEGAN", "77", *hold, "CLOSE"]
     assert node.received("JOB.DONE") == [done]
     assert not node.received("SESSION.CLOSE")
-
-
-def test_pushed_grant_without_a_check_is_asked_for_again(node: FakeNode) -> None:
-    node.script["LOCK.ACQUIRE"] = [QUEUED, b"-DONE it is\r\n"]
-    node.script["LOCK.AWAIT"] = [QUEUED]
-    with ThreadPoolExecutor() as threads:
-        call = threads.submit(Locker(node.address).once, "job", 1, pytest.fail, wait=30)
-        eventually(lambda: node.subscribers)
-        node.subscribers["9-0"] = node.subscribers.popitem()[1]
-        node.grant("9-0")
-        assert call.result() is Outcome.ALREADY_DONE
-    assert not node.sessions
 
 
 def test_acquire_without_a_check_does_not_run_the_work(node: FakeNode) -> None:

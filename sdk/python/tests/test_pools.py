@@ -18,7 +18,6 @@ from coordd import (
     Locker,
     LockerClosed,
     LockLost,
-    Misconfigured,
     NotOwner,
     Partition,
     Pool,
@@ -30,8 +29,8 @@ from coordd.testing import AsyncFakeLocker, FakeLocker
 JOINED = encode({"incarnation": "1-0", "partitions": 1, "start_ms": 0})
 
 
-def assignment(*owned: int, state: str = "active", report: int = 10**9) -> bytes:
-    return encode({"state": state, "owned": list(owned), "draining": [], "report": report})
+def assignment(*owned: int, state: str = "active") -> bytes:
+    return encode({"state": state, "owned": list(owned), "draining": []})
 
 
 def serves(pool: Pool) -> bool:
@@ -196,36 +195,22 @@ def test_work_that_outlasts_its_loss_ends_run(suspend: Suspend) -> None:
         may_return.set()
 
 
-def test_health_is_repeated_until_the_cluster_stores_it(node: FakeNode, suspend: Suspend) -> None:
+def test_health_is_reported_once(node: FakeNode, suspend: Suspend) -> None:
     def healthy() -> None:
         raise OSError("é" * 500)
 
     def reports() -> list[list[str]]:
         return [sync[7:] for sync in node.received("POOL.SYNC") if "UNHEALTHY" in sync]
 
-    def next_sync() -> list[str]:
-        count = len(node.received("POOL.SYNC"))
-        suspend(5)
-        eventually(lambda: len(node.received("POOL.SYNC")) > count)
-        with stalled(locker):
-            return node.received("POOL.SYNC")[-1][7:]
-
-    node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment(report=0)]}
+    node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment()]}
     locker = Locker(node.address)
     with running(locker, healthy=healthy, ttl=1000):
         eventually(reports)
         assert reports()[0] == ["REPORT", "1", "UNHEALTHY", "OSError: " + "é" * 123]
-        eventually(lambda: next_sync() == reports()[0])
-        node.script["POOL.SYNC"] = [assignment(report=1)]
-        eventually(lambda: next_sync() == [])
+        count = len(node.received("POOL.SYNC"))
+        eventually(lambda: (suspend(0.05), len(node.received("POOL.SYNC")) > count)[1])
+        assert len(reports()) == 1
         node.script["POOL.SYNC"] = [b"-NOWORKER gone\r\n"]
-
-
-def test_old_nodes_are_named(node: FakeNode) -> None:
-    node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [b"-ERR unknown command 'POOL.SYNC'\r\n"]}
-    with pytest.raises(Misconfigured, match="upgrade the nodes first"):
-        Locker(node.address).pool("p", partitions=1).run(id="w")
-    assert not node.sessions
 
 
 def test_later_refusal_ends_no_work(node: FakeNode) -> None:

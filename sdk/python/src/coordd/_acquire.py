@@ -141,7 +141,7 @@ class Acquire(Call, Owner):
         if was_spare:  # a quota may have counted it together with the session that it replaces
             self._open()
         elif error:
-            self.fail(refusal(f"cannot acquire {self.claim}", error, "SESSION.OPEN"))
+            self.fail(refusal(f"cannot acquire {self.claim}", error))
         else:
             self.drop()
 
@@ -201,7 +201,7 @@ class Acquire(Call, Owner):
         elif has_form(reply, PLACE):
             self._on_queued(reply["waiter"], is_subscribed=command[-1] == "ASYNC")
         else:
-            self._on_outcome(reply, ends_wait=command[0] == "LOCK.AWAIT")
+            self._on_outcome(reply)
         return True
 
     def repeat(self, command: Command) -> None:
@@ -212,7 +212,7 @@ class Acquire(Call, Owner):
         self._give_up(TOO_MANY_CALLS)
 
     def on_push(self, push: Push) -> None:
-        self._on_outcome(outcome_of(push), ends_wait=True)
+        self._on_outcome(outcome_of(push))
 
     def resubscribe(self) -> None:
         self._subscription = Subscription.NEEDS_ACQUIRE
@@ -260,16 +260,13 @@ class Acquire(Call, Owner):
         if is_subscribed:
             self._subscription = Subscription.ACTIVE
 
-    def _on_outcome(self, outcome: Reply, *, ends_wait: bool) -> None:
+    def _on_outcome(self, outcome: Reply) -> None:
         session = self._session
         assert session
-        if has_form(outcome, LIMITED_GRANT if self.claim.max_hold < math.inf else GRANT):
-            if not self.claim.run or has_form(outcome, JOB_GRANT):
-                self._on_granted(session, outcome)
-                return
-            if ends_wait:  # before the finalization, only an acquire checks whether the run is done
-                self._change(State.ACQUIRING)
-                return
+        form = LIMITED_GRANT if self.claim.max_hold < math.inf else GRANT
+        if has_form(outcome, form) and (not self.claim.run or has_form(outcome, JOB_GRANT)):
+            self._on_granted(session, outcome)
+            return
         error, is_waiting = as_error(outcome), self._state is State.WAITING
         if error.code == "HELD":
             self.fail(busy_error(str(self.claim), str(error), self._engine.session_ids))
@@ -288,8 +285,7 @@ class Acquire(Call, Owner):
                 self._subscription = Subscription.NEEDS_AWAIT
             self._retry.set(_time.now() + _time.jitter(_REFUSED_AWAIT_PAUSE))
         else:
-            command = self._command or self.claim.command
-            self.fail(refusal(f"cannot acquire {self.claim}", error, str(command[0])))
+            self.fail(refusal(f"cannot acquire {self.claim}", error))
 
     def _on_granted(self, session: Session, grant: Reply) -> None:
         if self.claim.max_hold < math.inf:

@@ -72,7 +72,7 @@ class FakePool:
     def _assignment(self) -> Reply:
         state = "active" if not self._is_leaving else "leaving" if self._owned else "left"
         owned = [word for pair in self._owned.items() for word in pair]
-        return {"state": state, "owned": owned, "draining": [*self._draining], "report": 2**63}
+        return {"state": state, "owned": owned, "draining": [*self._draining]}
 
     def _table(self) -> Reply:
         return {

@@ -212,7 +212,7 @@ class Membership(Owner):
         if self._member.has_synced or error.code in (*LIMIT_CODES, "WORKERBUSY"):
             self._listener.on_problem(error.code, f"will repeat {command}: {error}")
             return None
-        return refusal(f"cannot join the pool {self._member.pool!r}", error, command)
+        return refusal(f"cannot join the pool {self._member.pool!r}", error)
 
     def _eviction(self) -> CoorddError | None:
         who = f"the worker {self._member.id!r} of the pool {self._member.pool!r}"
@@ -238,10 +238,7 @@ class Membership(Owner):
 
     def _on_assignment(self, reply: Reply) -> None:
         self._member.has_synced, now = True, _time.now()
-        # Before the finalization, the cluster does not store these two flags.
-        is_unwell = "UNHEALTHY" in self._flags or "FAILING" in self._flags
-        if not is_unwell or reply.get("report", 0) >= self._report_number:
-            self._report = ()
+        self._report = ()
         is_due = not self._is_started and self._member.illness == ""
         self._timer.set(min(now + _SILENCE_SECONDS, self._start_at if is_due else math.inf))
         self._is_evicted |= reply["state"] in ("leaving", "left") and "LEAVING" not in self._flags

@@ -72,7 +72,7 @@ class Query(Call):
         if isinstance(reply, ReplyError) and reply.code in NODE_CODES:
             return False
         if not has_form(reply, INFO) or not all(has_form(h, HOLDER) for h in reply["holders"]):
-            self.fail(refusal(self._problem, as_error(reply), "LOCK.INFO"))
+            self.fail(refusal(self._problem, as_error(reply)))
             return True
         # The list includes former holders whose at_least has not passed.
         first = next((one for one in reply["holders"] if not one.get("kept")), None)

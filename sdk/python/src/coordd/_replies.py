@@ -1,7 +1,6 @@
 """What the replies to the package's commands mean."""
 
 import json
-import re
 from collections.abc import Container
 from contextlib import suppress
 
@@ -21,8 +20,6 @@ HOLDER: Form = {"client": str, "token": int, "meta": str}
 
 NODE_CODES = ("LOADING", "BUSY", "NOAUTH")  # another node or a new login may not give these
 LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
-# How nodes of 0.14 refuse the requests for jobs and pools.
-_UNKNOWN = re.compile('ERR (unknown command|LOCK.ACQUIRE does not know "(TICK|PERIOD)")')
 
 
 def has_form(reply: Reply, form: Form) -> bool:
@@ -54,14 +51,9 @@ def outcome_of(push: Push) -> Reply:
     return push[3] if push[0] == "granted" else ReplyError(str(push[3]))
 
 
-def refusal(problem: str, error: ReplyError, command: str) -> CoorddError:
+def refusal(problem: str, error: ReplyError) -> CoorddError:
     """Returns the caller's error for a reply that a repetition would not change soon."""
-    message = f"{problem}: {error}"
-    if error.code == "NOPERM":
-        message += f" (the call needs the permission {command.lower()})"
-    elif _UNKNOWN.match(str(error)):
-        message += " (upgrade the nodes first)"
-    return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
+    return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(f"{problem}: {error}")
 
 
 def other_count_error(pool: str, actual: int, given: int) -> Misconfigured:

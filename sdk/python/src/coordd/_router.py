@@ -77,7 +77,7 @@ class Router(Call):
         if error.code == "NOPOOL":  # its first worker may be about to create it
             self._end(Unavailable(f"{problem}: {error}"))
         elif not self.table:
-            self._end(refusal(problem, error, str(command[0])))
+            self._end(refusal(problem, error))
         else:
             if self._refusal != error.code:
                 self._refusal = error.code
