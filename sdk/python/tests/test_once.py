@@ -53,6 +53,72 @@ def test_finished_work_without_a_mark_has_still_run(
     eventually(lambda: "may run again" in caplog.text and not node.sessions)
 
 
+def marks(node: FakeNode) -> list[str]:
+    return [request[-1] for request in node.received("JOB.DONE")]
+
+
+@pytest.mark.parametrize("tick", ["monday", Period(60)])
+def test_done_marks_the_run_once_and_keeps_the_lock(node: FakeNode, tick: str) -> None:
+    def work(held: Held) -> None:
+        held.done()
+        eventually(lambda: marks(node))
+        held.done()
+        assert locker.holder("job") is None  # the engine has seen the second call
+        assert node.sessions
+
+    locker = Locker(node.address)
+    assert locker.once("job", tick, work, keep=90) is Outcome.RAN
+    early, final = node.received("JOB.DONE")
+    assert (early, final[-1]) == ([*final[:-1], "HOLD"], "CLOSE")
+
+
+def test_done_sends_nothing_for_a_lock_or_after_the_block(node: FakeNode) -> None:
+    locker, failed = Locker(node.address), []
+    with locker.lock("a", wait=0) as held:
+        held.done()
+    with pytest.raises(ZeroDivisionError):
+        locker.once("job", 1, lambda held: (failed.append(held), 1 / 0))
+    failed[0].done()
+    locker.once("job", 2, id)
+    assert [request[4] for request in node.received("JOB.DONE")] == ["2"]
+
+
+def test_early_mark_is_repeated_after_temporary_failures(node: FakeNode) -> None:
+    node.script["JOB.DONE"] = [QUOTA, b"-LOADING wait\r\n", OK]
+    Locker(node.address).once("job", 1, lambda h: (h.done(), eventually(lambda: marks(node)[2:])))
+    assert marks(node) == ["HOLD", "HOLD", "HOLD", "CLOSE"]
+
+
+def test_refused_early_mark_disturbs_nothing(
+    node: FakeNode, caplog: pytest.LogCaptureFixture
+) -> None:
+    def work(held: Held) -> None:
+        connections = set(node.connections)
+        held.done()
+        eventually(lambda: marks(node))
+        renewals = len(node.received("SESSION.RENEW"))
+        eventually(lambda: len(node.received("SESSION.RENEW")) > renewals)
+        held.check()
+        assert node.connections == connections
+
+    node.script["JOB.DONE"] = [b'-ERR JOB.DONE does not know "HOLD"\r\n', OK]
+    assert Locker(node.address).once("job", 1, work, ttl=3) is Outcome.RAN
+    assert (marks(node), caplog.text) == (["HOLD", "CLOSE"], "")
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_run_is_done_while_its_work_cleans_up(is_lost: bool) -> None:
+    def work(held: Held) -> None:
+        if is_lost:
+            locker.lose("job")
+        held.done()
+        assert locker.once("job", 1, pytest.fail, wait=20) is Outcome.ALREADY_DONE
+        assert (locker.holder("job") is None) == is_lost
+
+    locker = FakeLocker()
+    assert locker.once("job", 1, work) is Outcome.RAN
+
+
 @pytest.mark.parametrize(("share", "outcome"), [(0.49, Outcome.ALREADY_DONE), (0.51, Outcome.RAN)])
 def test_period_ends_at_its_half(suspend: Suspend, share: float, outcome: Outcome) -> None:
     locker = FakeLocker()
@@ -70,6 +136,12 @@ def call_once(interface: str, *works: Callable[[Held], object]) -> Iterator[Outc
             yield result if interface == "threads" else asyncio.run(result)
         except Exception as error:
             yield type(error)
+
+
+@pytest.mark.parametrize("interface", ["threads", "asyncio"])
+def test_work_that_fails_after_done_is_not_repeated(interface: str) -> None:
+    outcomes = call_once(interface, lambda held: (held.done(), 1 / 0), pytest.fail)
+    assert list(outcomes) == [ZeroDivisionError, Outcome.ALREADY_DONE]
 
 
 def generate(_: Held) -> Iterator[None]:

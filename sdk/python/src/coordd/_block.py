@@ -8,8 +8,8 @@ from ._call import Call
 from ._claim import Claim
 from ._errors import LockLost
 from ._events import Event
-from ._job import Job
-from ._resp import Reply
+from ._job import FinalMark, Mark
+from ._resp import Command, Reply
 from ._session import Owner, Session
 from ._spares import Spares
 
@@ -45,6 +45,7 @@ class Block(Call, Owner):
         self.watchers: set[Callable[[], None]] = set()  # are woken at is_over and at ENDED
         self._began = _time.now()
         self._is_reported = False
+        self._early_mark: Mark | None = None
         self.engine.add(self)
         session.begin_work(self)
 
@@ -76,6 +77,12 @@ class Block(Call, Owner):
         if seconds and not seconds < self.safe_seconds():
             raise LockLost(f"the lock {self.claim} is not safe for {seconds} more seconds")
 
+    def done(self) -> None:
+        self.is_done = True
+        if self.claim.run and not (self.is_left or self.has_ended()):
+            self.needs_mark = True
+            self.engine.loop.post(self._mark_early)
+
     def end(self) -> None:
         """Releases the lock. It may be repeated, also in a finalizer."""
         self.is_left = True
@@ -86,7 +93,7 @@ class Block(Call, Owner):
         return self.state is State.ENDED or self.engine.is_inherited()
 
     def delays_exit(self) -> bool:
-        return self.needs_mark
+        return self.needs_mark and self.is_left
 
     # The other methods run on the engine's thread.
 
@@ -106,20 +113,27 @@ class Block(Call, Owner):
         if self.state is State.RUNNING:
             self.state = State.CLOSING
             self._report_end()
+            if self._early_mark:
+                self._early_mark.stop()
             if self.needs_mark:
-                self._mark()
+                # The session is still renewed, so no other call starts the run before its mark.
+                command = self._mark_command("CLOSE")
+                FinalMark(self.engine, command, self.claim.ttl, self._on_mark_ended)
             else:
                 self._session.close()
             if not self._session.loss:
                 self.spares.on_block_ended(self.claim.ttl, opens_spare=self._opens_spare)
 
-    def _mark(self) -> None:
-        """The session is still renewed, so that no other call starts the run before its mark."""
-        claim, session = self.claim, self._session
+    def _mark_early(self) -> None:
+        """Keeps a crash during the rest of the block from repeating the work."""
+        if self.state is State.RUNNING and not self._early_mark:
+            self._early_mark = Mark(self.engine, self._mark_command("HOLD"))
+
+    def _mark_command(self, ending: str) -> Command:
+        claim = self.claim
         began = () if claim.called_at is None else ("BEGAN", self._began_ms)
-        hold = ("SESSION", *session.credentials, "OWNER", "hold", "CLOSE")
-        command = ("JOB.DONE", claim.names[0], self.token, *claim.run, *began, *hold)
-        Job(self.engine, command, claim.ttl, self._on_mark_ended)
+        hold = ("SESSION", *self._session.credentials, "OWNER", "hold", ending)
+        return ("JOB.DONE", claim.names[0], self.token, *claim.run, *began, *hold)
 
     def _on_mark_ended(self, is_marked: bool) -> None:
         self.needs_mark = False

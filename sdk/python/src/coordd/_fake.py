@@ -145,11 +145,11 @@ class FakeCluster:
             case ["SESSION.CLOSE", id, _] if id in self._sessions:
                 self._end_hold(self._sessions.pop(id))
                 return "OK"
-            case ["JOB.DONE", name, _, *options, "SESSION", id, _, "OWNER", _, "CLOSE"]:
+            case ["JOB.DONE", name, _, *options, "SESSION", id, _, "OWNER", _, ending]:
                 self._runs.mark(name, dict(zip(options[::2], options[1::2], strict=True)))
                 for waiter in [e for e in self._lines.get(name, []) if not e.token]:
                     self._end_refused_wait(waiter)
-                if id in self._sessions:
+                if ending == "CLOSE" and id in self._sessions:
                     self._end_hold(self._sessions.pop(id))
                 return "OK"
             case ["LOCK.INFO", name, *_]:

@@ -44,9 +44,12 @@ class Held:
 
         The end of the block then raises no loss, even if the loss came first, and coordd.asyncio
         cancels nothing. check and wait_lost still report a loss. The lock is held until the block
-        ends, and max_hold still applies. It never raises, and may be repeated.
+        ends, and max_hold still applies. It never raises or waits, and may be repeated.
+
+        In the work of Locker.once, it also marks the run at once. The run is then not repeated if
+        the work raises an error afterwards, or if the process crashes after the mark has arrived.
         """
-        self._block.is_done = True
+        self._block.done()
 
     def wait_lost(self, timeout: float | None = None) -> bool:
         """Returns True once the lock is lost or its block has ended, or False at the timeout.

@@ -1,4 +1,4 @@
-"""The request that marks a job's run as done, and releases its lock."""
+"""The requests that mark a job's run as done. They run on the engine's thread."""
 
 import math
 from collections.abc import Callable
@@ -12,23 +12,23 @@ from ._replies import LIMIT_CODES, NODE_CODES
 from ._resp import Command, Reply
 
 
-class Job:
-    """Repeats JOB.DONE for up to a TTL, on the engine's thread, where no interrupt reaches it."""
+class Mark:
+    """Repeats JOB.DONE after each temporary failure, until stop. It ignores other refusals."""
 
     deadline = math.inf
 
-    def __init__(
-        self, engine: Engine, command: Command, ttl: float, on_end: Callable[[bool], None]
-    ) -> None:
-        """on_end learns whether the cluster has accepted the command."""
+    def __init__(self, engine: Engine, command: Command) -> None:
         self._engine, self._command = engine, command
-        self._on_end: Callable[[bool], None] | None = on_end
+        self._is_stopped = False
         self._problem = ""
         self._refusals = 0
         self._retry = Timer(engine.loop, self._submit)
-        self._timeout = Timer(engine.loop, self.drop)
-        self._timeout.set(_time.now() + ttl)
         self._submit()
+
+    def stop(self) -> None:
+        self._is_stopped = True
+        self._retry.stop()
+        self._engine.renewals.withdraw(self)
 
     def command(self) -> Command:
         return self._command
@@ -49,20 +49,35 @@ class Job:
         self._submit()
 
     def drop(self) -> None:
-        if self._on_end:
-            problem = self._engine.renewals.problem or self._problem or "no node has answered"
-            work = f"the finished work of {self._command[1]!r}"
-            self._engine.warn(f"{work} could not be marked, and may run again: {problem}")
-            self._end(is_marked=False)
+        self._end(is_marked=False)
 
     def _submit(self) -> None:
-        if self._on_end:
+        if not self._is_stopped:
             self._engine.renewals.submit(self, CLOSES)
 
     def _end(self, *, is_marked: bool) -> None:
-        on_end, self._on_end = self._on_end, None
-        self._retry.stop()
+        self.stop()
+
+
+class FinalMark(Mark):
+    """The mark at the end of the block. It tries for up to a TTL, and logs a failure."""
+
+    def __init__(
+        self, engine: Engine, command: Command, ttl: float, on_end: Callable[[bool], None]
+    ) -> None:
+        """on_end learns whether the cluster has accepted the command."""
+        super().__init__(engine, command)
+        self._on_end = on_end
+        self._timeout = Timer(engine.loop, self.drop)
+        self._timeout.set(_time.now() + ttl)
+
+    def _end(self, *, is_marked: bool) -> None:
+        if self._is_stopped:
+            return
+        self.stop()
         self._timeout.stop()
-        self._engine.renewals.withdraw(self)
-        if on_end:
-            on_end(is_marked)
+        if not is_marked:
+            problem = self._engine.renewals.problem or self._problem or "no node has answered"
+            work = f"the finished work of {self._command[1]!r}"
+            self._engine.warn(f"{work} could not be marked, and may run again: {problem}")
+        self._on_end(is_marked)

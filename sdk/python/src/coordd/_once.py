@@ -25,12 +25,12 @@ class Outcome(enum.Enum):
     ALREADY_DONE = "already-done"
     """Another call has done the work of this run."""
     RUNNING_ELSEWHERE = "running-elsewhere"
-    """The job's lock is taken, and the run is not done. Its holder may fail, so try again."""
+    """This run is not done, and the job's lock is held, possibly for another run. Try again."""
 
 
 @dataclass(frozen=True, init=False)
 class Period:
-    """The shortest time between two scheduled runs of a job, from 1 second to 400 days."""
+    """Makes successful calls begin at least half of this time apart; 1 second to 400 days."""
 
     seconds: float
 

@@ -94,16 +94,16 @@ class Locker(BaseLocker):
     ) -> Outcome:
         """Calls work under the lock name, unless this run of a scheduled job has succeeded.
 
-        tick identifies the run, such as by its date. With a Period or a timedelta instead, a call
-        is skipped if a successful one began later than half a period before it. A period suits only
-        calls that begin on time; a retry that a queue starts later needs a tick.
+        tick identifies the run by its scheduled time, such as by its date. A plain number is a tick
+        too. With a Period or a timedelta instead, successful calls begin at least half a period
+        apart. That suits work for which any call will do, such as a clean-up.
 
         The work must commit before it returns, so never call once inside a transaction. A Future
-        that it returns is waited for, and a generator raises TypeError. Work that returns marks its
-        run for keep seconds, from 0.5 to 400 days; the default is 26 hours. Work that raises, or
-        loses its lock without Held.done, marks nothing, and its error is raised. A crash between
-        the work and the mark repeats the work. So does an outage of more than ttl seconds there,
-        which is logged.
+        that it returns is waited for, and a generator raises TypeError. Work that returns or calls
+        Held.done marks its run for keep seconds, from 0.5 to 400 days. The default is 26 hours;
+        keep must outlast the schedule's step. Work that raises or loses its lock before that marks
+        nothing, and its error is raised. A crash between the commit and the mark repeats the work.
+        So does an outage of more than ttl seconds there, which is logged.
 
         The other arguments and the errors are those of lock, except that a taken lock gives
         Outcome.RUNNING_ELSEWHERE. Pass wait, so that this call takes over if that run fails.

@@ -379,7 +379,6 @@ func onceMarksOnlyFinishedWork(r *run, s subject) {
 
 	second := s.once(r.name, "2", briefly).entered()
 	s.once(r.name, "1").skips(alreadyDone) // although the job's lock is taken
-	second.done()
 	second.leave(workFailed, fields{"fail": 1})
 	s.once(r.name, "2", briefly).entered().finish()
 	s.once(r.numbered(1), "1").entered().finish() // each job has its own ticks
