@@ -4,30 +4,45 @@ Set CELERY_BROKER_URL, and run "celery --app job_celery" with the commands beat 
 """
 
 import os
+import time
 
 import psycopg
 from celery import Celery  # type: ignore[import-untyped]
+from celery.beat import BeatLazyFunc  # type: ignore[import-untyped]
 from celery.schedules import crontab  # type: ignore[import-untyped]
-from coordd import Held, Locker, Period
+from coordd import Held, Locker
 
 NAME = "reports:celery"
 app = Celery()
 locker = Locker()  # it survives the forks of the worker
 
-# A crontab fires in all beats together, unlike an interval. A task that starts half a period late
-# would count as the next run, so it expires before that, and is not retried.
-app.conf.beat_schedule = {
-    NAME: {"task": NAME, "schedule": crontab(minute="*"), "options": {"expires": 20}}
-}
+
+def current_minute() -> str:
+    """Returns the tick. The added second covers a timer that fires slightly early."""
+    return time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(time.time() + 1))
 
 
 def write(held: Held) -> None:
     with psycopg.connect(os.environ["DATABASE_URL"]) as db:  # commits before the work returns
         db.execute("SELECT coordd_fence(%s, %s)", [NAME, held.token])
         db.execute("INSERT INTO runs (job, token) VALUES (%s, %s)", [NAME, held.token])
+    held.done()
 
 
 @app.task(name=NAME)  # type: ignore[untyped-decorator]
-def report() -> None:
+def report(tick: str) -> None:
     # With a wait above the work's time plus the TTL, this call takes over a run that fails.
-    print(locker.once(NAME, Period(60), write, wait=50, ttl=10), flush=True)
+    # The mark lasts for 26 hours; a job with longer steps must pass keep.
+    print(tick, locker.once(NAME, tick, write, wait=50, ttl=10), flush=True)
+
+
+# Beat computes the tick when it sends the task, so a task that is late or retried keeps its tick.
+# The task expires long before the mark.
+app.conf.beat_schedule = {
+    NAME: {
+        "task": NAME,
+        "schedule": crontab(minute="*"),
+        "args": [BeatLazyFunc(current_minute)],
+        "options": {"expires": 3600},
+    }
+}

@@ -31,6 +31,7 @@ def report(date: str) -> Outcome:
     # could roll back after the run has been marked as done.
     if not transaction.get_autocommit():
         raise RuntimeError("call the job outside a transaction")
+    # The mark lasts for 26 hours; pass keep if a date may be called again later.
     return locker.once(NAME, date, write, wait=50, ttl=10)
 
 

@@ -75,6 +75,39 @@ app.conf.broker_transport_options = dict.fromkeys(
 	s.expectOneRunEachMinute(t, "celery", worker)
 }
 
+// testPythonTicks takes the command of Python. Each call is a new process, as after a restart, and
+// fires the sample's schedule once with a given clock.
+func (s sample) testPythonTicks(t *testing.T) {
+	t.Parallel()
+	const beat = "from celery.beat import Scheduler; job.app.conf.task_always_eager = True; " +
+		"beat = Scheduler(job.app); beat.apply_async(beat.schedule['reports:celery']).get()"
+	for scheduler, fire := range map[string]string{"apscheduler": "job.report()", "celery": beat} {
+		name := "reports:ticks-" + scheduler
+		for _, call := range []struct {
+			name   string
+			second float64
+			want   string
+		}{
+			{"on time", 0, "00:00Z Outcome.RAN"},
+			{"restarted", 32, "00:00Z Outcome.ALREADY_DONE"},
+			{"late", 50, "00:00Z Outcome.ALREADY_DONE"},
+			{"slightly early", 59.9, "00:01Z Outcome.RAN"},
+			{"on time after an early one", 60, "00:01Z Outcome.ALREADY_DONE"},
+			{"by hand", 165, "00:02Z Outcome.RAN"},
+			{"on time after one by hand", 180, "00:03Z Outcome.RAN"},
+		} {
+			t.Run(scheduler+"/"+call.name, func(t *testing.T) {
+				program := fmt.Sprintf("import time, job_%s as job; job.NAME = %q; "+
+					"time.time = lambda: 86400 + %g; %s", scheduler, name, call.second, fire)
+				s.start(t, nil, "-c", program).expectExit(t, true, "1970-01-02T"+call.want)
+			})
+		}
+		if rows := s.value(t, "SELECT count(*) FROM runs WHERE job = $1", name); rows != "4" {
+			t.Errorf("%s has written %s rows, want 4", scheduler, rows)
+		}
+	}
+}
+
 // testDjangoJob takes the command of Python.
 func (s sample) testDjangoJob(t *testing.T) {
 	t.Parallel()
@@ -94,7 +127,9 @@ func (s sample) testDjangoJob(t *testing.T) {
 	check(t, err)
 	s.start(t, nil, "job_django.py", date).expectExit(t, true, "Outcome.RAN")
 	s.start(t, nil, "job_django.py", date).expectExit(t, true, "Outcome.ALREADY_DONE")
-	if rows := s.value(t, "SELECT count(*) FROM runs WHERE job = 'reports:django'"); rows != "1" {
+	s.start(t, nil, "job_django.py", "2027-02-01").expectExit(t, true, "Outcome.RAN")
+	s.start(t, nil, "job_django.py", date).expectExit(t, true, "Outcome.ALREADY_DONE")
+	if rows := s.value(t, "SELECT count(*) FROM runs WHERE job = 'reports:django'"); rows != "2" {
 		t.Errorf("the job has written %s rows", rows)
 	}
 }
