@@ -35,7 +35,7 @@ var roles map[string]func(arguments []string) int
 func init() {
 	roles = map[string]func([]string) int{
 		"front": frontRole, "keeper": keeperRole, "beat": beatRole, "tool": toolRole,
-		"wrapper": wrapperRole,
+		"wrapper": wrapperRole, "threads": threadsRole,
 	}
 }
 
