@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -58,7 +59,7 @@ var includedIn = map[string][]string{
 // RunsNested is Runs for a command in a script or a transaction.
 func (a *Account) RunsNested(name string) bool { return a.permissions.Commands.HasNested(name) }
 
-// The permission errors use the same texts as Redis.
+// The permission errors begin with the texts of Redis, because programs compare them.
 
 // NoRight is the error for a command, in lower case, that the account may not run.
 func (a *Account) NoRight(name string) command.Reply {
@@ -66,10 +67,27 @@ func (a *Account) NoRight(name string) command.Reply {
 		"User %s has no permissions to run the '%s' command", a.Name, name)
 }
 
-// NoName is the error for a name that the account may not use.
+// NoName is the error of a Redis command for a key that the account may not use.
 func NoName() command.Reply {
 	return command.Errorf(command.CodeNoPermission, "No permissions to access a key")
 }
+
+// NotItsName is the error of a native command for a name that the account may not use. It shows the
+// account's names, which the user can also read with ACL GETUSER.
+func (a *Account) NotItsName(name string) command.Reply {
+	allowed := "no names"
+	if globs := a.permissions.Names.Globs(); len(globs) > maxShownNames {
+		allowed = fmt.Sprintf("%.100q and %d more", globs[:maxShownNames], len(globs)-maxShownNames)
+	} else if len(globs) > 0 {
+		allowed = fmt.Sprintf("only %.100q", globs)
+	}
+	return command.Errorf(command.CodeNoPermission,
+		"No permissions to access a key: %.200q is outside the names of user %s, who may use %s",
+		name, a.Name, allowed)
+}
+
+// maxShownNames limits the prefixes and patterns in an error.
+const maxShownNames = 5
 
 // NoChannel is the error for a channel that the account may not use.
 func NoChannel() command.Reply {
@@ -87,7 +105,7 @@ func (a *Account) permits(name string, argv [][]byte) *command.Reply {
 	}
 	for _, used := range NamesIn(name, argv) {
 		if !a.Uses(string(used)) {
-			refusal := NoName()
+			refusal := a.NotItsName(string(used))
 			return &refusal
 		}
 	}

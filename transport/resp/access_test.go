@@ -183,6 +183,7 @@ func TestACLCommandsReportPermissions(t *testing.T) {
 	if got := show(few.do("ACL GETUSER few")); !strings.Contains(got, names) {
 		t.Errorf("ACL GETUSER = %s", got)
 	}
+	const notItsName = noKey + `: "b:1" is outside the names of user few, who may use only ["a:*"]`
 	for line, want := range map[string]string{
 		"ACL DRYRUN few GET a:1":         "+OK",
 		"ACL DRYRUN few GET b:1":         `"User few has no permissions to access the 'b:1' key"`,
@@ -192,8 +193,8 @@ func TestACLCommandsReportPermissions(t *testing.T) {
 		"ACL DRYRUN few GET":             "-ERR wrong number of arguments for 'get' command",
 		"ACL DRYRUN all GET a":           "-" + string(native.NotOperator("acl|dryrun").Text),
 		"ACL SETUSER few on":             "-" + string(native.NotOperator("acl|setuser").Text),
-		"LOCK.ACQUIRE b:1 PX 1000":       noKey,
-		"LOCK.MACQUIRE 2 a:1 b:1 PX 900": noKey,
+		"LOCK.ACQUIRE b:1 PX 1000":       notItsName,
+		"LOCK.MACQUIRE 2 a:1 b:1 PX 900": notItsName,
 	} {
 		few.want(line, want)
 	}

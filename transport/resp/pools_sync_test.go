@@ -264,7 +264,7 @@ func TestPoolSyncNeedsOnlyTheOlderPermissions(t *testing.T) {
 	worker.want("AUTH worker x", "+OK")
 	router.want("AUTH router x", "+OK")
 	worker.wantPrefix("POOL.SYNC p w SESSION 1-0 s", "-NOSESSION ")
-	worker.want("POOL.SYNC q w SESSION 1-0 s", noKey)
+	worker.wantPrefix("POOL.SYNC q w SESSION 1-0 s", noKey+`: "q" is outside`)
 	router.wantPrefix("POOL.SYNC p w SESSION 1-0 s", "-NOPERM ")
 }
 
