@@ -108,6 +108,9 @@ func TestChartPodSettings(t *testing.T) {
 	if path := node.StartupProbe.HTTPGet.Path; path != "/livez" {
 		t.Errorf("the start-up probe asks %s, so a node without a quorum would be restarted", path)
 	}
+	if path := node.LivenessProbe.HTTPGet.Path; path != "/livez" {
+		t.Errorf("the liveness probe asks %s, so a new cluster would be restarted while it waits", path)
+	}
 	spread := pod.TopologySpreadConstraints[0]
 	if spread.TopologyKey != core.LabelTopologyZone ||
 		!selects(t, spread.LabelSelector, m.nodes.Spec.Template.Labels) {

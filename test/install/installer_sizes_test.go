@@ -3,6 +3,9 @@ package install
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/coordd/coordd/internal/authority"
 )
 
 func TestInstallerWithOneNodeOnIPv6(t *testing.T) {
@@ -23,6 +26,20 @@ func (s *site) installAndLock(hosts string) {
 	s.checkComplete("cluster")
 	s.coordd("lock first -- true")
 	s.unchangedBy(func() { s.operator.run("deploy/install") })
+}
+
+// The cluster cannot tell this first installation from a reinstall, so it waits a minute.
+func TestInstallerAllowsForAnOldAuthority(t *testing.T) {
+	s := bootSiteAt(t, "10.0.0.1")
+	pair, err := authority.NewSince("company", time.Now().AddDate(-1, 0, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.operator.run("mkdir -m 700 cluster")
+	writeFile(t, s.operator.path(home+"/cluster/nodes-ca.pem"), pair.Certificate)
+	writeFile(t, s.operator.path(home+"/cluster/nodes-ca.key"), pair.Key)
+	s.installAndLock("10.0.0.1")
+	s.nodes[0].run("journalctl --quiet --unit coordd | grep 'authority is not new'")
 }
 
 func TestInstallerAllowsForGrantAfter(t *testing.T) {

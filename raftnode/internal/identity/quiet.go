@@ -13,8 +13,9 @@ import (
 const (
 	// foundingQuiet is the default quiet period of a new cluster that may follow a lost one.
 	foundingQuiet = time.Minute
-	// firstInstallation is how soon after coordd init a new cluster counts as the first with its
-	// files.
+	// firstInstallation is how soon after the creation of its authorities a new cluster counts as the
+	// first with them. authority.CreatedAt assumes the backdating of coordd init, so an authority
+	// that is not backdated gets an hour more.
 	firstInstallation = time.Hour
 )
 
@@ -27,13 +28,11 @@ func (c *Cluster) quietOfNewCluster() (quiet time.Duration, why string) {
 	case c.config.Voters > 0:
 		return foundingQuiet, "voters is set"
 	}
-	// Node certificates are renewed, and the age of an operator's own authority says nothing.
+	// Node certificates are renewed, so only new authorities show that no earlier cluster used them.
 	for _, signer := range c.config.Authorities() {
-		created := authority.CreatedAt(signer)
-		if signer.Subject.CommonName == authority.NodesSubject(c.config.ClusterName) &&
-			c.config.WallClock().Sub(created) > firstInstallation {
-			return foundingQuiet, "its certificate authority was created over an hour ago, at " +
-				created.UTC().Format(time.RFC3339)
+		if c.config.WallClock().Sub(authority.CreatedAt(signer)) > firstInstallation {
+			return foundingQuiet, "its certificate authority is not new, but valid since " +
+				signer.NotBefore.UTC().Format(time.RFC3339)
 		}
 	}
 	return 0, ""
