@@ -5,11 +5,10 @@ import io.github.coordd.Outcome;
 import java.time.Duration;
 import java.time.Instant;
 import javax.sql.DataSource;
-import org.springframework.context.ApplicationListener;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -65,6 +64,45 @@ class SpringReport {
     }
   }
 
+  /**
+   * Closes the Locker after the web server has drained, so that running requests get their locks,
+   * and before Spring waits for its executors, so that no waiting job delays the exit.
+   */
+  static final class LockerLifecycle implements SmartLifecycle {
+    private final Locker locker;
+    private volatile boolean isRunning;
+
+    LockerLifecycle(Locker locker) {
+      this.locker = locker;
+    }
+
+    @Override
+    public int getPhase() {
+      return ThreadPoolTaskScheduler.DEFAULT_PHASE + 1; // Higher phases stop first.
+    }
+
+    @Override
+    public void start() {
+      isRunning = true;
+    }
+
+    @Override
+    public void stop() {
+      isRunning = false;
+      locker.close(); // Running work keeps its lock.
+    }
+
+    @Override
+    public boolean isRunning() {
+      return isRunning;
+    }
+
+    @Override
+    public boolean isPauseable() {
+      return false; // Spring pauses contexts between tests, and a Locker cannot be reopened.
+    }
+  }
+
   @Bean
   Locker locker() {
     return new Locker();
@@ -83,10 +121,9 @@ class SpringReport {
     return scheduler;
   }
 
-  /** Ends the waits before Spring waits for its scheduler. Running work keeps its lock. */
   @Bean
-  ApplicationListener<ContextClosedEvent> closeLocker(Locker locker) {
-    return _ -> locker.close();
+  LockerLifecycle lockerLifecycle(Locker locker) {
+    return new LockerLifecycle(locker);
   }
 
   public static void main(String[] args) {

@@ -50,6 +50,7 @@ func (d *deployment) testSamples(t *testing.T) {
 			sample{d, dir, java("ProviderCases")}.start(t, nil).expectExit(t, true, "passed")
 		})
 		t.Run("spring", sample{d, dir, java("SpringReport")}.testSpringReport)
+		t.Run("spring-shutdown", sample{d, dir, java("SpringShop")}.testSpringShutdown)
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)

@@ -1,17 +1,26 @@
 package sdk
 
 import (
+	"net"
 	"regexp"
 	"strconv"
+	"strings"
+	"sync"
+	"syscall"
 	"testing"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/freeport"
 )
+
+const springJob = "reports:spring"
 
 var springOutcome = regexp.MustCompile(`(?m)^(\d+) (RAN|ALREADY_DONE)$`)
 
 // testSpringReport lets a run fail while another instance waits, and then lets both follow the
 // schedule.
 func (s sample) testSpringReport(t *testing.T) {
-	const name, periodSeconds = "reports:spring", 5
+	const name, periodSeconds = springJob, 5
 	sample{s.deployment, s.dir, java("SpringCases")}.start(t, nil).
 		expectExit(t, true, "call the job outside a transaction, then RAN")
 
@@ -47,5 +56,50 @@ func (s sample) testSpringReport(t *testing.T) {
 			}
 			ran[run] = true
 		}
+	}
+}
+
+// testSpringShutdown stops a web service while its requests and its job wait for locks. The
+// requests must succeed, and the job's wait must not delay the exit.
+func (s sample) testSpringShutdown(t *testing.T) {
+	const gateName, requests = "shop:gate", 8
+	rival, err := s.operator.OpenSession(t.Context(), client.SessionOptions{})
+	check(t, err)
+	defer func() { check(t, rival.Close(t.Context())) }()
+	_, err = rival.Lock(t.Context(), springJob)
+	check(t, err)
+	gate, err := rival.Lock(t.Context(), gateName)
+	check(t, err)
+	address, err := freeport.Address()
+	check(t, err)
+	host, port, err := net.SplitHostPort(address)
+	check(t, err)
+	shop := s.start(t, nil, host, port)
+	shop.awaitOutput(t, "serving")
+
+	var running sync.WaitGroup
+	defer running.Wait()
+	for key := range requests {
+		running.Go(func() {
+			if body, err := increment(address, strconv.Itoa(key)); err != nil {
+				t.Errorf("request %d gave %q and the error %v", key, body, err)
+			}
+		})
+	}
+	await(t, "the waits", func() bool {
+		return s.info(t, gateName).Queued == requests && s.info(t, springJob).Queued == 1
+	})
+	check(t, syscall.Kill(shop.PID(), syscall.SIGTERM))
+	await(t, "the web server to drain", func() bool {
+		connection, err := net.Dial("tcp", address)
+		if err == nil {
+			_ = connection.Close()
+		}
+		return err != nil
+	})
+	check(t, gate.Release(t.Context()))
+	await(t, "the exit", func() bool { return !shop.Running() })
+	if strings.Contains(shop.output(), "RUNNING_ELSEWHERE") {
+		t.Error("the exit was delayed until the end of the job's wait")
 	}
 }
