@@ -14,8 +14,9 @@ missing_for_node() {
 }
 
 missing_for_java() {
-  { "${JAVA_HOME:+$JAVA_HOME/bin/}javac" --release 25 --version && command -v mvn; } \
-    >/dev/null 2>&1 || echo 'JDK 25 or newer with Maven'
+  { "${JAVA_HOME:+$JAVA_HOME/bin/}javac" --release 25 --version &&
+    mvn --batch-mode --version | grep -E '^Apache Maven (3\.[1-9][0-9]|[4-9])\.'; } \
+    >/dev/null 2>&1 || echo 'JDK 25 or newer with Maven 3.10 or newer'
 }
 
 # build_lock_package LANGUAGE VERSION DIST builds in a copy of the package's sources, so that

@@ -13,7 +13,7 @@ const (
 	celery   = "celery==5.7.0"
 	jdbc     = "org.postgresql:postgresql:42.7.15"
 
-	dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
+	dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 )
 
 var nodePackages = []string{

@@ -34,7 +34,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-provider-redis-spring</artifactId>
-      <version>7.10.1</version>
+      <version>7.13.0</version>
     </dependency>
     <!-- TCP_USER_TIMEOUT needs Netty's native transport. -->
     <dependency>
@@ -49,4 +49,15 @@
       <version>2.0.20</version>
     </dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId><version>3.7.0</version>
+        <executions><execution><goals><goal>enforce</goal></goals></execution></executions>
+        <configuration>
+          <rules><requireMavenVersion><version>3.10</version></requireMavenVersion></rules>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>
