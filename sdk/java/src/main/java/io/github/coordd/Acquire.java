@@ -196,7 +196,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
 
   @Override
   public void onOpenRefused(ReplyError refusal) {
-    onOpenFailed(() -> refusalError(refusal, "SESSION.OPEN"));
+    onOpenFailed(() -> refusalError(refusal));
   }
 
   @Override
@@ -346,11 +346,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     Long granted = Replies.integer(outcome, "token");
     Long untilMs = Replies.integer(outcome, "until_ms");
     Long began = claim.job() == null ? Long.valueOf(0) : Replies.integer(outcome, "began_ms");
-    if (granted != null && began == null && state == State.WAITING) {
-      change(State.ACQUIRING); // The cluster has not checked whether the run is done.
-      return;
-    } else if (granted == null || began == null
-        || claim.options().maxHoldMs > 0 && untilMs == null) {
+    if (granted == null || began == null || claim.options().maxHoldMs > 0 && untilMs == null) {
       onRefused(Replies.asError(outcome));
       return;
     }
@@ -382,8 +378,7 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     } else if (isWaiting && Replies.LIMIT_CODES.contains(code)) {
       askAgainLater(subscription == Subscription.ACTIVE ? subscription : Subscription.NEEDS_AWAIT);
     } else {
-      Object verb = (expected == null ? claim.command() : expected).getFirst();
-      fail(() -> refusalError(refusal, verb.toString()));
+      fail(() -> refusalError(refusal));
     }
   }
 
@@ -493,9 +488,9 @@ final class Acquire implements Call, Session.Owner, Pipeline.Subscriber {
     onResult.run();
   }
 
-  private CoorddException refusalError(ReplyError refusal, String verb) {
+  private CoorddException refusalError(ReplyError refusal) {
     return Replies.LIMIT_CODES.contains(refusal.code())
-        ? unavailable(refusal.text()) : Replies.misconfigured(refusal, verb, claim.label());
+        ? unavailable(refusal.text()) : new MisconfiguredException(refusal.text());
   }
 
   private UnavailableException unavailable(String problem) {

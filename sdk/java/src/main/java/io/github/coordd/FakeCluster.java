@@ -273,7 +273,8 @@ final class FakeCluster implements Connector {
     }
     String details = entry.names.stream().flatMap(name -> holders(name).stream()).findFirst()
         .map(holder -> ",\"session\":\"%s\",\"client\":\"%s\""
-            .formatted(holder.id, holder.client.replaceAll("[\"\\\\]", "\\\\$0")))
+            .formatted(holder.id, holder.client.replace("\\", "\\\\").replace("\"", "\\\"")
+                .replace("{", "\\u007b")))
         .orElse("");
     return new ReplyError("HELD the lock is taken {\"name\":\"\"" + details + "}");
   }

@@ -104,7 +104,7 @@ final class Once implements Call, Request {
       return true;
     }
     problem = code.isEmpty() ? null : Replies.asError(reply).text();
-    if (Replies.NODE_CODES.contains(code) || Replies.isFromOldNode(reply)) {
+    if (Replies.NODE_CODES.contains(code)) {
       return false;
     } else if (Replies.LIMIT_CODES.contains(code)) {
       retry.set(engine.clock.now() + Timeout.pauseAfter(++refusals));

@@ -85,7 +85,7 @@ final class Query implements Call, Request {
     } else if (Replies.LIMIT_CODES.contains(code)) {
       fail(() -> unavailable(text));
     } else {
-      fail(() -> Replies.misconfigured(Replies.asError(reply), "LOCK.INFO", "'" + name + "'"));
+      fail(() -> new MisconfiguredException(text));
     }
     return true;
   }

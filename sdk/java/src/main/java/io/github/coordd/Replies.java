@@ -2,14 +2,13 @@ package io.github.coordd;
 
 import io.github.coordd.Resp.Push;
 import io.github.coordd.Resp.ReplyError;
+import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** What the replies to the package's commands mean. */
 final class Replies {
@@ -17,12 +16,6 @@ final class Replies {
   static final Set<String> NODE_CODES = Set.of("LOADING", "BUSY", "NOAUTH");
 
   static final Set<String> LIMIT_CODES = Set.of("QUOTA", "LIMIT", "OOM");
-
-  private static final Pattern OLD_NODE =
-      Pattern.compile("ERR (unknown command|LOCK.ACQUIRE does not know \"(TICK|PERIOD)\")");
-  private static final Pattern JSON_FIELD =
-      Pattern.compile("[{,]\"(\\w+)\":\"((?:[^\"\\\\]|\\\\.)++)\"");
-  private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\u(\\p{XDigit}{4})|\\\\(.)");
 
   private Replies() {}
 
@@ -72,18 +65,6 @@ final class Replies {
     return reply instanceof ReplyError error ? error : new ReplyError("ERR unexpected reply");
   }
 
-  /** Reports whether a node has refused a command or an option that release 0.14 lacks. */
-  static boolean isFromOldNode(Object reply) {
-    return reply instanceof ReplyError error && OLD_NODE.matcher(error.text()).lookingAt();
-  }
-
-  /** Returns the error for a refused command. A node's NOPERM names no more than one cause. */
-  static MisconfiguredException misconfigured(ReplyError error, String verb, String label) {
-    return new MisconfiguredException(error.text() + (error.code().equals("NOPERM")
-        ? "; the call needs the permission " + verb.toLowerCase(Locale.ROOT) + " for " + label
-        : isFromOldNode(error) ? "; upgrade the nodes first" : ""));
-  }
-
   static MisconfiguredException otherPartitions(Object reply, String label, int partitions) {
     return new MisconfiguredException(
         label + " has " + number(reply, "partitions") + " partitions, not " + partitions);
@@ -91,9 +72,7 @@ final class Replies {
 
   /** Returns the value with which to repeat a command after CONFLICT, or null. */
   static String current(Object reply) {
-    String text = asError(reply).text();
-    return code(reply).equals("CONFLICT")
-        ? rawDetail(text.substring(text.lastIndexOf(" {") + 1), "current") : null;
+    return code(reply).equals("CONFLICT") ? details(asError(reply)).get("current") : null;
   }
 
   /** Returns the first holder in a reply to LOCK.INFO whose hold has not ended. */
@@ -115,42 +94,63 @@ final class Replies {
 
   /** Returns the session that a reply HELD names, or null. */
   static String holdingSession(ReplyError held) {
-    return rawDetail(details(held), "session"); // An ID has no escapes.
+    return details(held).get("session");
   }
 
   static LockBusyException busyError(String label, ReplyError held, boolean isOwn) {
-    String details = details(held);
-    String client = detail(details, "client");
-    return new LockBusyException(label, client == null ? detail(details, "holder") : client, isOwn);
+    Map<String, String> details = details(held);
+    return new LockBusyException(
+        label, details.getOrDefault("client", details.get("holder")), isOwn);
   }
 
-  private static String details(ReplyError error) {
-    // The name and the owner come before the details, and may look like their start. In JSON, a
-    // quote inside a string is escaped, so the last match is the right one.
-    int start = error.text().lastIndexOf(" {\"name\":");
-    return start < 0 ? "" : error.text().substring(start);
-  }
-
-  /** Returns a string of a flat JSON object, or null if it is missing or empty. */
-  private static String detail(String json, String name) {
-    String raw = rawDetail(json, name);
-    return raw == null ? null : unescape(raw);
-  }
-
-  private static String rawDetail(String json, String name) {
-    Matcher field = JSON_FIELD.matcher(json);
-    while (field.find()) {
-      if (field.group(1).equals(name)) {
-        return field.group(2);
+  /**
+   * Returns the fields of an error's details whose values are strings that are not empty. The text
+   * before the details may look like JSON too, but the details cannot contain their own start.
+   */
+  static Map<String, String> details(ReplyError error) {
+    Map<String, String> fields = new HashMap<>();
+    String text = error.text();
+    String name = null;
+    int depth = 0;
+    for (int i = text.lastIndexOf(" {\""); i >= 0 && i < text.length(); i++) {
+      switch (text.charAt(i)) {
+        case '{', '[' -> depth++;
+        case '}', ']' -> depth--;
+        case ',' -> name = null;
+        case '"' -> {
+          var string = new StringBuilder();
+          i = readString(text, i + 1, string);
+          if (name == null) {
+            name = string.toString();
+          } else if (depth == 1 && !string.isEmpty()) {
+            fields.put(name, string.toString());
+          }
+        }
+        default -> {}
       }
     }
-    return null;
+    return depth == 0 ? fields : Map.of();
   }
 
-  private static String unescape(String json) {
-    return JSON_ESCAPE.matcher(json).replaceAll(escape ->
-        Matcher.quoteReplacement(escape.group(1) != null
-            ? Character.toString(Integer.parseInt(escape.group(1), 16))
-            : escape.group().replace("\\/", "/").translateEscapes()));
+  /** Appends the characters of a JSON string, and returns the position of its closing quote. */
+  private static int readString(String json, int start, StringBuilder string) {
+    int i = start;
+    for (; i < json.length() - 1 && json.charAt(i) != '"'; i++) {
+      if (json.charAt(i) != '\\') {
+        string.append(json.charAt(i));
+      } else if (json.charAt(++i) == 'u' && hasFourHexDigits(json, i + 1)) {
+        string.append((char) HexFormat.fromHexDigits(json, i + 1, i + 5));
+        i += 4;
+      } else {
+        int control = "bfnrt".indexOf(json.charAt(i));
+        string.append(control < 0 ? json.charAt(i) : "\b\f\n\r\t".charAt(control));
+      }
+    }
+    return i;
+  }
+
+  private static boolean hasFourHexDigits(String text, int start) {
+    return start + 4 <= text.length()
+        && text.substring(start, start + 4).chars().allMatch(HexFormat::isHexDigit);
   }
 }

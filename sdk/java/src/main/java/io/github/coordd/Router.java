@@ -152,7 +152,7 @@ final class Router implements Call, Pipeline.Subscriber {
     } else if (Replies.LIMIT_CODES.contains(refusal.code())) {
       fail(() -> unavailable(refusal.text()));
     } else {
-      fail(() -> Replies.misconfigured(refusal, command.getFirst().toString(), label()));
+      fail(() -> new MisconfiguredException(refusal.text()));
     }
     return true;
   }

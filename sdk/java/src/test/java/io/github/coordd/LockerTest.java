@@ -510,17 +510,16 @@ class LockerTest {
   }
 
   @Test
-  void missingPermissionIsNamed() {
-    node.replies.put("LOCK.INFO", () -> "-NOPERM No permissions to access a key\r\n");
-    node.replies.put("LOCK.MACQUIRE", node.replies.get("LOCK.INFO"));
-    node.replies.put("LOCK.ACQUIRE", node.replies.get("LOCK.INFO"));
+  void missingPermissionHasOnlyTheTextOfTheNode() {
+    String text = "NOPERM No permissions to access a key";
+    for (String command : List.of("LOCK.INFO", "LOCK.MACQUIRE", "LOCK.ACQUIRE")) {
+      node.replies.put(command, () -> "-" + text + "\r\n");
+    }
     var locker = new Locker(engine);
-    Map.<String, Executable>of("lock.info for 'a'", () -> locker.holder("a"),
-        "lock.acquire for 'a'", () -> locker.once("a", 7, held -> {}),
-        "lock.macquire", () -> locker.lockAll(List.of("a", "b"), FOREVER)).forEach((text, call) -> {
-          var error = assertThrows(MisconfiguredException.class, call);
-          assertTrue(error.getMessage().contains(text), error.getMessage());
-        });
+    for (Executable call : List.<Executable>of(() -> locker.holder("a"),
+        () -> locker.once("a", 7, held -> {}), () -> locker.lockAll(List.of("a", "b"), FOREVER))) {
+      assertEquals(text, assertThrows(MisconfiguredException.class, call).getMessage());
+    }
   }
 
   @Test

@@ -119,7 +119,7 @@ class OnceTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"QUOTA, 2, 0", "LOADING, 2, 0", "ERR unknown command, 2, 0", "NOPERM, 1, 1"})
+  @CsvSource({"QUOTA, 2, 0", "LOADING, 2, 0", "NOPERM, 1, 1"})
   void markClosesTheSessionAndIsRepeatedIfThatMayHelp(String code, int attempts, int closes)
       throws Exception {
     try (var node = new FakeNode()) {
@@ -136,23 +136,12 @@ class OnceTest {
   }
 
   @Test
-  void grantThatWasNotCheckedIsAskedForAgain() throws Exception {
+  void grantThatWasNotCheckedRunsNoWork() throws Exception {
     try (var node = new FakeNode()) {
-      node.replies.put("LOCK.ACQUIRE",
-          () -> node.count("LOCK.ACQUIRE") == 1 ? FakeNode.QUEUED : "-DONE it has run\r\n");
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
       node.replies.put("LOCK.AWAIT", () -> FakeNode.GRANT);
-      assertEquals(Outcome.ALREADY_DONE, connect(node).once("job", 1, MINUTE, PLAIN, NEVER));
+      assertThrows(MisconfiguredException.class, () -> connect(node).once("job", 1, MINUTE, NEVER));
       assertEquals(1, node.count("SESSION.CLOSE"));
-    }
-  }
-
-  @Test
-  void oldNodeRunsNoWork() throws Exception {
-    try (var node = new FakeNode()) {
-      node.replies.put("LOCK.ACQUIRE", () -> "-ERR LOCK.ACQUIRE does not know \"TICK\" here\r\n");
-      var error = assertThrows(MisconfiguredException.class,
-          () -> connect(node).once("job", 1, NEVER));
-      assertTrue(error.getMessage().endsWith("upgrade the nodes first"), error.getMessage());
     }
   }
 

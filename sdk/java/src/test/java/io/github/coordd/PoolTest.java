@@ -232,15 +232,4 @@ class PoolTest {
       assertTrue(node.requests.stream().noneMatch(request -> request.contains("check 2")));
     }
   }
-
-  @Test
-  void oldNodeIsNamed() throws Exception {
-    try (var node = new FakeNode()) {
-      node.replies.put("POOL.JOIN", () -> FakeNode.map("incarnation", "1-0", "partitions", 1));
-      Pool real = Locker.builder().endpoints(node.address()).build().pool("p", 1);
-      var error = assertThrows(MisconfiguredException.class, () -> real.run(OPTIONS));
-      assertTrue(error.getMessage().endsWith("upgrade the nodes first"), error.getMessage());
-      assertEquals(1, node.count("SESSION.CLOSE"));
-    }
-  }
 }
