@@ -1,6 +1,8 @@
 package io.github.coordd;
 
 import java.lang.ref.WeakReference;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -25,6 +27,9 @@ final class Block implements Call, Session.Owner {
 
   /** The result of the work is durable. */
   volatile boolean isDone;
+
+  /** Runs on the caller's thread at each {@link Held#done}. */
+  volatile Runnable onDone = () -> {};
 
   /** Runs on the engine's thread at the end of a block that has kept its lock. */
   Runnable onReleased = () -> {};
@@ -129,6 +134,15 @@ final class Block implements Call, Session.Owner {
     if (loss == null) {
       onReleased.run();
     }
+  }
+
+  /** Returns the command that marks the run of a job. The last word is CLOSE or HOLD. */
+  List<Object> markCommand(String lastWord) {
+    List<Object> command = new ArrayList<>(List.of("JOB.DONE", claim.names().getFirst(), token));
+    command.addAll(claim.job().words());
+    command.addAll(claim.job().hasPeriod() ? List.of("BEGAN", beganMs) : List.of());
+    command.addAll(List.of("SESSION", session.id, session.secret, "OWNER", "hold", lastWord));
+    return command;
   }
 
   /** Checking here needs no thread, as a Cleaner would, and costs a short block nothing. */

@@ -19,7 +19,7 @@ final class FakeCluster implements Connector {
   private static final String EXCLUSIVE = "exclusive";
   private static final String SHARED = "shared";
   private static final String DONE = "DONE the run has succeeded";
-  private static final Set<String> FLAGS = Set.of("SHARED", "ASYNC", "CLOSE");
+  private static final Set<String> FLAGS = Set.of("SHARED", "ASYNC", "CLOSE", "HOLD");
 
   /** A session, and its place in a queue or its hold. */
   private static final class Entry {
@@ -198,7 +198,8 @@ final class FakeCluster implements Connector {
       case "JOB.DONE" -> {
         Map<Object, Object> options = options(command, 3);
         jobs.mark(FakeJobs.Run.of(command.get(1), options, now), now);
-        yield execute(List.of("SESSION.CLOSE", options.get("SESSION")), link);
+        yield options.containsKey("HOLD")
+            ? "OK" : execute(List.of("SESSION.CLOSE", options.get("SESSION")), link);
       }
       default -> acquire(command, link);
     };

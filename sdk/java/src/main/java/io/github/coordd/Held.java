@@ -68,9 +68,13 @@ public final class Held implements AutoCloseable {
    * Says that the result of the work is durable, so that {@link #close} throws no loss, not even an
    * earlier one. {@link #check} and {@link #waitLost} still report a loss. It releases nothing,
    * does not lift the maximum hold time, and never fails.
+   *
+   * <p>In the work of {@code once}, it also sends the mark of the run, without waiting. A later
+   * exception or crash then does not repeat the work.
    */
   public void done() {
     block.isDone = true;
+    block.onDone.run();
   }
 
   /**

@@ -289,7 +289,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
-   * @param tick the scheduled time, such as the number of a period
+   * @param tick the scheduled time, such as its seconds since 1970. It is not a period.
    * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
    * @throws E if the work throws it
@@ -322,7 +322,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
-   * @param tick the scheduled time, such as the number of a period
+   * @param tick the scheduled time, such as its seconds since 1970. It is not a period.
    * @param wait how long to wait for the job's lock
    * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
@@ -340,7 +340,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
-   * @param tick the scheduled time, such as the number of a period
+   * @param tick the scheduled time, such as its seconds since 1970. It is not a period.
    * @param wait how long to wait for the job's lock
    * @param options the options
    * @param work the job, which must commit before it returns
@@ -378,7 +378,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *     {@code withWeight}
    * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
-   * @throws E if the work throws it. The tick is not marked then.
+   * @throws E if the work throws it. The tick is not marked then, except by {@link Held#done}.
    * @throws InterruptedException if the thread is interrupted before the work has succeeded. A
    *     later interrupt stays set.
    * @throws LockLostException if the lock was lost before the work returned, and the work has not
@@ -396,7 +396,7 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
-   * @param period the shortest time between two scheduled runs
+   * @param period the usual time between two calls
    * @param wait how long to wait for the job's lock
    * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
@@ -409,21 +409,22 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   }
 
   /**
-   * Is like {@link #once(String, String, Duration, LockOptions, Work)}, for a scheduler that gives
-   * no tick. The call is skipped if a successful call began later than half a period before it.
+   * Is like {@link #once(String, String, Duration, LockOptions, Work)}, for work for which any call
+   * will do, such as a clean-up. Successful calls begin at least half a period apart, and other
+   * calls are skipped.
    *
-   * <p>A period is for calls that begin on time, however long they then wait. A retry that a queue
-   * or a platform starts later needs a tick, or it could count as the next run.
+   * <p>Work that belongs to a scheduled time needs a tick. With a period, a retry or a call by hand
+   * can take the place of the next scheduled run.
    *
    * @param <E> the checked exception of the work
    * @param name the name of the job's lock
-   * @param period the shortest time between two scheduled runs, from 1 s to 400 days
+   * @param period the usual time between two calls, from 1 s to 400 days
    * @param wait how long to wait for the job's lock, and so to take over a run that fails elsewhere
    * @param options the options, except {@code withShared}, {@code withAtLeast} and
    *     {@code withWeight}
    * @param work the job, which must commit before it returns
    * @return whether the work has run, and otherwise why not
-   * @throws E if the work throws it. The run is not marked then.
+   * @throws E if the work throws it. The run is not marked then, except by {@link Held#done}.
    * @throws InterruptedException if the thread is interrupted before the work has succeeded
    * @throws LockLostException as in {@code once}
    */

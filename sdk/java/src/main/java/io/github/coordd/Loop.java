@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * The thread of a {@link Locker}, with its sockets and timers. It runs only while there are any.
- * Other threads may call only {@link #post}.
+ * Other threads may only post changes.
  */
 final class Loop {
   static final long NEVER = Long.MAX_VALUE;
@@ -58,6 +58,15 @@ final class Loop {
       start(change);
     } else if (isSleeping) {
       current.wakeup();
+    }
+  }
+
+  /** Is like {@link #post}, for a change whose caller must not fail. */
+  void tryToPost(Runnable change) {
+    try {
+      post(change);
+    } catch (UnavailableException _) {
+      // Without its thread, the engine has no session and no timer.
     }
   }
 

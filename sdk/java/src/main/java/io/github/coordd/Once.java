@@ -1,7 +1,6 @@
 package io.github.coordd;
 
 import java.lang.System.Logger.Level;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -44,13 +43,20 @@ final class Once implements Call, Request {
       return Outcome.ALREADY_DONE;
     }
     try (var held = new Held(block)) {
-      work.run(held);
-      block.endIfLost();
-      held.done();
-      // An error would make the caller repeat finished work.
-      if (new Once(engine, block).mark() instanceof String problem) {
-        Log.LOGGER.log(Level.WARNING, "the work of " + claim.label()
-            + " has finished, but may run again, because its mark could not be set: " + problem);
+      var early = new EarlyMark(engine, block);
+      block.onDone = () -> engine.loop.tryToPost(early::start);
+      try {
+        work.run(held);
+        block.endIfLost();
+        block.isDone = true;
+      } finally {
+        block.onDone = () -> {};
+        engine.loop.tryToPost(early::stop);
+        // An error would make the caller repeat finished work.
+        if (block.isDone && new Once(engine, block).mark() instanceof String problem) {
+          Log.LOGGER.log(Level.WARNING, "the work of " + claim.label()
+              + " has finished, but may run again, because its mark could not be set: " + problem);
+        }
       }
       return Outcome.RAN;
     }
@@ -87,14 +93,7 @@ final class Once implements Call, Request {
 
   @Override
   public List<Object> command() {
-    Job job = block.claim.job();
-    List<Object> command =
-        new ArrayList<>(List.of("JOB.DONE", block.claim.names().getFirst(), block.token));
-    command.addAll(job.words());
-    command.addAll(job.hasPeriod() ? List.of("BEGAN", block.beganMs) : List.of());
-    command.addAll(
-        List.of("SESSION", block.session.id, block.session.secret, "OWNER", "hold", "CLOSE"));
-    return command;
+    return block.markCommand("CLOSE");
   }
 
   @Override

@@ -28,7 +28,6 @@ class OnceTest {
   @Test
   void onlyWorkThatSucceedsMarksItsTick() throws Exception {
     assertThrows(IOException.class, () -> locker.once("job", 1, held -> {
-      held.done();
       throw new IOException();
     }));
     assertThrows(LockBusyException.class,
@@ -58,6 +57,67 @@ class OnceTest {
   }
 
   @Test
+  void doneMarksTheRunAndKeepsTheLock() throws Exception {
+    assertThrows(IOException.class, () -> locker.once("job", 1, held -> {
+      var copy = FakeLockerTest.queue(locker, () -> locker.once("job", 1, MINUTE, NEVER));
+      held.done();
+      assertEquals(Outcome.ALREADY_DONE, copy.get());
+      assertEquals(Outcome.RUNNING_ELSEWHERE, locker.once("job", 2, NEVER));
+      held.check();
+      throw new IOException();
+    }));
+    assertEquals(Outcome.ALREADY_DONE, locker.once("job", 1, NEVER));
+  }
+
+  @Test
+  void doneMarksWorkThatFailsAtOnceEvenAfterLoss() throws Exception {
+    for (int tick = 0; tick < 100; tick++) {
+      final long current = tick;
+      assertThrows(IOException.class, () -> locker.once("job", current, held -> {
+        if (current % 2 == 0) {
+          locker.lose("job");
+        }
+        held.done();
+        throw new IOException();
+      }));
+      assertEquals(Outcome.ALREADY_DONE, locker.once("job", tick, NEVER));
+    }
+  }
+
+  @Test
+  void doneAfterFailedWorkMarksNothing() throws Exception {
+    List<Held> leaked = new ArrayList<>();
+    assertThrows(IOException.class, () -> locker.once("job", 1, held -> {
+      leaked.add(held);
+      throw new IOException();
+    }));
+    leaked.getFirst().done();
+    assertEquals(Outcome.RAN, locker.once("job", 1, NOTHING));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"QUOTA, 2, 2", "LOADING, 2, 3", "ERR, 1, 2", "NOPERM, 1, 2"})
+  void earlyMarkIsRepeatedOnlyAfterTemporaryFailure(String code, int attempts, int connections)
+      throws Exception {
+    try (var node = new FakeNode()) {
+      String mark = "JOB.DONE job 7 TICK 1 SESSION 1-0 s OWNER hold ";
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.map("token", 7, "began_ms", 42));
+      node.replies.put("JOB.DONE",
+          () -> node.count("JOB.DONE") == 1 ? "-" + code + " no\r\n" : "+OK\r\n");
+      assertEquals(Outcome.RAN, connect(node).once("job", 1, held -> {
+        held.done();
+        held.done();
+        node.await(mark + "HOLD", attempts);
+        Thread.sleep(200); // A wrong retry would come within 50 ms.
+        held.check();
+      }));
+      assertEquals(attempts, node.count(mark + "HOLD"));
+      assertEquals(1, node.count(mark + "CLOSE"));
+      assertEquals(connections, node.connections.size());
+    }
+  }
+
+  @Test
   void takenJobIsRunningElsewhereUnlessItsTickIsDone() throws Exception {
     locker.once("job", 1, NOTHING);
     locker.take("job");
@@ -81,8 +141,8 @@ class OnceTest {
   void outageOfOneTtlLeavesNoMarkAndNoError() throws Exception {
     LockOptions brief = PLAIN.withTtl(Duration.ofSeconds(1));
     assertEquals(Outcome.RAN, locker.once("job", 1, ZERO, brief, held -> {
-      held.done();
       locker.setAvailable(false);
+      held.done();
     }));
     locker.setAvailable(true);
     assertEquals(Outcome.RAN, locker.once("job", "1", MINUTE, NOTHING));
