@@ -24,7 +24,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 class SpringReport {
   static final class Job {
     private static final String NAME = "reports:spring";
-    private static final Duration PERIOD = Duration.ofSeconds(5);
+    private static final long STEP_SECONDS = 5; // A step above a day also needs withKeep.
     private static final LockOptions OPTIONS =
         LockOptions.defaults().withTtl(Duration.ofSeconds(10));
     // It outlasts the work plus the TTL, so this instance takes over a run that fails elsewhere.
@@ -42,24 +42,31 @@ class SpringReport {
 
     @Scheduled(cron = "*/5 * * * * *")
     void onSchedule() throws InterruptedException {
+      String tick = tick(Instant.now());
       try {
-        System.out.println(Instant.now().getEpochSecond() + " " + run());
+        System.out.println(tick + " " + run(tick));
       } catch (LockerClosedException expected) {
         // The application is stopping.
       }
     }
 
-    Outcome run() throws InterruptedException {
+    /** Spring gives no scheduled time. The added second covers a timer that fires early. */
+    static String tick(Instant now) {
+      long seconds = now.getEpochSecond() + 1;
+      return Instant.ofEpochSecond(seconds - seconds % STEP_SECONDS).toString();
+    }
+
+    Outcome run(String tick) throws InterruptedException {
       // The work would join that transaction, which could roll back after the run is marked.
       if (TransactionSynchronizationManager.isActualTransactionActive()) {
         throw new IllegalStateException("call the job outside a transaction");
       }
-      return locker.oncePer(NAME, PERIOD, WAIT, OPTIONS, held -> {
+      return locker.once(NAME, tick, WAIT, OPTIONS, held -> {
         transaction.executeWithoutResult(_ -> {
           database.queryForList("SELECT coordd_fence(?, ?)", NAME, held.token());
           database.update("INSERT INTO reports (token) VALUES (?)", held.token());
         });
-        held.done(); // The commit has succeeded, so the run is marked even after a loss.
+        held.done(); // The commit has succeeded, so this marks the run, even after a loss.
       });
     }
   }

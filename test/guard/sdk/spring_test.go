@@ -15,14 +15,13 @@ import (
 
 const springJob = "reports:spring"
 
-var springOutcome = regexp.MustCompile(`(?m)^(\d+) (RAN|ALREADY_DONE)$`)
+var springOutcome = regexp.MustCompile(`(?m)^(\S+Z) (RAN|ALREADY_DONE)$`)
 
 // testSpringReport lets a run fail while another instance waits, and then lets both follow the
 // schedule.
 func (s sample) testSpringReport(t *testing.T) {
-	const name, periodSeconds = springJob, 5
-	sample{s.deployment, s.dir, java("SpringCases")}.start(t, nil).
-		expectExit(t, true, "call the job outside a transaction, then RAN")
+	const name = springJob
+	s.testSpringTicks(t)
 
 	guard := statementWith("coordd_fence")
 	first := s.start(t, guard)
@@ -46,17 +45,32 @@ func (s sample) testSpringReport(t *testing.T) {
 	})
 	first.terminate(t)
 	second.terminate(t)
-	ran := map[int]bool{}
+	ran := map[string]bool{}
 	for _, outcome := range outcomes() {
-		began, err := strconv.Atoi(outcome[1])
-		check(t, err)
-		if run := began / periodSeconds; outcome[2] == "RAN" {
-			if ran[run] {
-				t.Errorf("the run at %d has succeeded twice", run*periodSeconds)
+		if tick := outcome[1]; outcome[2] == "RAN" {
+			if ran[tick] {
+				t.Errorf("the run at %s has succeeded twice", tick)
 			}
-			ran[run] = true
+			ran[tick] = true
 		}
 	}
+}
+
+// testSpringTicks calls the job at chosen seconds of a past minute. It runs at 0, 5, 10 and so on.
+func (s sample) testSpringTicks(t *testing.T) {
+	expect := func(outcomes string, seconds ...string) {
+		t.Helper()
+		var times []any
+		for _, second := range seconds {
+			times = append(times, "2020-01-01T00:00:"+second+"Z")
+		}
+		sample{s.deployment, s.dir, java("SpringCases")}.start(t, nil, times...).
+			expectExit(t, true, "call the job outside a transaction, "+outcomes+"\n")
+	}
+	// The second run has an early instance, a punctual one and a late one.
+	expect("RAN, RAN, ALREADY_DONE, ALREADY_DONE", "00", "04.990", "05", "08.500")
+	// After a restart, a call by hand repeats nothing, and does not replace the next run.
+	expect("ALREADY_DONE, RAN", "08", "10")
 }
 
 // testSpringShutdown stops a web service while its requests and its job wait for locks. The
