@@ -240,6 +240,10 @@ compat() { go run -C test/compat . "$@"; }
 guard() { go run -C test/guard . "$@"; }
 harness() { go run ./test/jepsen-lite "$@"; }
 
+# harness_with_disks hides the file systems of the disk faults from other processes. Otherwise a new
+# mount namespace anywhere on the machine would keep them alive, and a power loss would never end.
+harness_with_disks() { unshare --mount go run ./test/jepsen-lite "$@"; }
+
 # full COMMAND... runs tests with their full counts; see internal/testkit/testsize.
 full() { COORDD_TEST_FULL=1 "$@"; }
 
