@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
 )
 
 // recordReports answers POOL.SYNC with an assignment, and records the reports.
