@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/coreos/go-systemd/daemon"
+	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/coreos/go-systemd/v22/journal"
 )
 
 // ExtendStopTimeout tells systemd that a stop which has just begun may take this long. A unit can
@@ -14,4 +15,10 @@ func ExtendStopTimeout(needed time.Duration) {
 	const margin = 10 * time.Second
 	// If this fails, the unit's own timeout applies.
 	_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", (needed+margin).Microseconds()))
+}
+
+// LogsToJournal reports whether the standard error of the process is systemd's journal.
+func LogsToJournal() bool {
+	isJournal, _ := journal.StderrIsJournalStream() // a malformed JOURNAL_STREAM is not systemd's
+	return isJournal
 }

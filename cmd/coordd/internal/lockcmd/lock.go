@@ -40,10 +40,11 @@ command are stopped before the lock is released. A daemon survives the command's
 cancellation, so run a service with coordd elect. A set-user-ID command such as sudo is refused:
 write sudo coordd lock instead.
 
-With --tick or --period, a scheduled job succeeds once among all machines and retries. Exit code 0
-marks the run as done, unless the lock was lost or the command was asked to end. The command must
-commit its work before it exits. A run that is done is skipped, with exit code 0. One that is
-running elsewhere gives 75, or with --wait is taken over if it fails there.
+With --tick, a scheduled job succeeds once among all machines and retries. With --period, its
+successful calls begin at least half a period apart. Exit code 0 marks the run as done, unless the
+lock was lost or the command was asked to end. The command must commit its work before it exits.
+A run that is done is skipped, with exit code 0. While any run of the job is under way, the exit
+code is 75; with --wait, the call takes over if that fails.
 
 If nodes accept connections but answer late, coordd keeps trying to connect for 30s. With both
 --skip-if-held and --at-least it does not, because a late start could repeat a job that another
@@ -114,7 +115,7 @@ func RunLock(_ context.Context, env *cli.Env, arguments []string) error {
 	job := request.tenure.newJob(path, request.command)
 	err = RunUnderLock(env, LockCommand.Name, arguments, request.tenure.Restart, job, take)
 	if request.skipIfHeld && isBusy(err) || errors.Is(err, jobrun.ErrDone) {
-		if cli.IsTerminal(env.Stderr) { // cron would send a letter
+		if cli.IsTerminal(env.Stderr) || cli.LogsToJournal() { // cron would send mail
 			fmt.Fprintf(env.Stderr, "coordd: skipped: %v\n", err)
 		}
 		return nil

@@ -24,8 +24,8 @@ func (j *jobFlags) declare(set *options.Set) {
 	j.keep = options.Duration{AtLeast: jobrun.MinKeep, AtMost: jobrun.MaxKeep}
 	set.StringVar(&j.tick, "tick", "",
 		"skip the command if it has succeeded for this text, which names one scheduled run")
-	set.Var(&j.period, "period", "the shortest time between two scheduled runs; skip the command "+
-		"if a successful run began less than half of it earlier")
+	set.Var(&j.period, "period", "for work for which any call will do: skip the command "+
+		"if a successful call began less than half of this time earlier")
 	set.Var(&j.keep, "keep", "how long a tick counts as done; by default 26h")
 	set.WithoutVariables("tick", "period", "keep")
 }
