@@ -59,14 +59,3 @@ func (g *Guard) trialCallMySQL() []string {
 		only("SET SESSION wait_timeout = @coordd_wait"),
 	}
 }
-
-// checkNamesLockMySQL returns a statement that fails if the triggers of RequireAnyMark would refuse
-// the callers of a function that an earlier release has installed. If its text is not readable, it
-// must have the comment, which that of 0.6 lacks, or such triggers must exist.
-func (g *Guard) checkNamesLockMySQL() string {
-	return failIfMySQL(g.installedMySQL("FUNCTION", "NOT coalesce(locate('"+lockVariable+
-		"', routine_definition),\n  locate('"+lockVariable+"', routine_comment) OR "+
-		g.triggerContainsMySQL(lockVariable)+")"),
-		"these triggers would refuse callers of the old function; change them to CALL and run: "+
-			"DROP FUNCTION "+g.options.Table)
-}

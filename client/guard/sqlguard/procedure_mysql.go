@@ -79,11 +79,11 @@ type snapshotSteps struct {
 // read shows whether a snapshot is old, and at REPEATABLE READ that read takes one. So the
 // procedure omits it if the session's status counters prove that there is no snapshot:
 //
-//   - SAVEPOINT increments Handler_savepoint only if the transaction has used an engine. The value
-//     from the last call usually saves a second query.
+//   - SAVEPOINT increments Handler_savepoint only if the transaction has used an engine.
 //   - If no table was used and no transaction ended since a call that found no snapshot, there
 //     still is none. The activity has then grown only by a savepoint and a query of the counters,
-//     and the second query measures how much that is.
+//     and the second query measures how much that is. FLUSH STATUS resets the counters, so the time
+//     of the last one must be the same too.
 //
 // Otherwise the procedure refuses REPEATABLE READ. At any other level it reads, because the
 // transaction may have chosen REPEATABLE READ without the procedure being able to see that.
@@ -92,25 +92,30 @@ func (g *Guard) snapshotStepsMySQL(server Server) snapshotSteps {
 	if server == ServerMariaDB {
 		schema, tableUse = "information_schema", "Rows_read"
 	}
+	activities := "'" + tableUse + "', 'Handler_commit', 'Handler_rollback'"
 	counters := `SELECT sum(if(variable_name = 'Handler_savepoint', variable_value, 0)),
-      sum(if(variable_name = 'Handler_savepoint', 0, variable_value)) INTO savepoints, activity
-    FROM ` + schema + `.session_status WHERE variable_name IN
-      ('Handler_savepoint', '` + tableUse + `', 'Handler_commit', 'Handler_rollback');`
+      sum(if(variable_name IN (` + activities + `), variable_value, 0)),
+      sum(if(variable_name = 'Uptime', variable_value, NULL))
+        - sum(if(variable_name = 'Uptime_since_flush_status', variable_value, NULL))
+    INTO savepoints, activity, flushed_at FROM ` + schema + `.session_status
+    WHERE variable_name IN ('Handler_savepoint', 'Uptime', 'Uptime_since_flush_status',
+      ` + activities + `);`
 	return snapshotSteps{
 		declare: `
   DECLARE savepoints, activity, first_savepoints, first_activity bigint;
+  DECLARE flushed_at double;
   DECLARE no_snapshot, refused bool;`,
 		begin: `
   ` + counters + `
-  SET no_snapshot = savepoints = 0
-    OR savepoints = @coordd_savepoints AND activity > @coordd_activity;
+  SET no_snapshot = savepoints = 0;
   IF no_snapshot IS NOT TRUE THEN
     SET first_savepoints = savepoints, first_activity = activity;
     SAVEPOINT coordd_call;
     RELEASE SAVEPOINT coordd_call;
     ` + counters + `
     SET no_snapshot = savepoints = first_savepoints
-      OR first_activity - @coordd_activity = activity - first_activity;` +
+      OR first_activity - @coordd_activity = activity - first_activity
+        AND flushed_at <=> @coordd_flushed_at;` +
 			g.refuseLevelMySQL(server) + `
     IF refused AND no_snapshot IS NOT TRUE THEN
       SIGNAL SQLSTATE '25000' SET MESSAGE_TEXT =
@@ -129,13 +134,14 @@ func (g *Guard) snapshotStepsMySQL(server Server) snapshotSteps {
 		end: `
   IF no_snapshot THEN
     ` + counters + `
-    SET @coordd_savepoints = savepoints, @coordd_activity = activity;
+    SET @coordd_activity = activity, @coordd_flushed_at = flushed_at;
   END IF;`,
 	}
 }
 
-const lateCallMessage = refusal +
-	"at REPEATABLE READ, begin the transaction with all its calls, or use READ COMMITTED"
+// lateCallMessage names the session, because the procedure may see only the session's level.
+const lateCallMessage = refusal + "at REPEATABLE READ, begin the transaction with all its calls, " +
+	"or set it and its session to READ COMMITTED"
 
 // refuseLevelMySQL returns the statements that set the variable refused if the level is REPEATABLE
 // READ. Variables show only the session's level. The Performance Schema, if it is readable, shows

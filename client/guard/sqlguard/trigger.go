@@ -91,9 +91,6 @@ func (g *Guard) RequireMark(table, lock string) ([]string, error) {
 // wallet:1 and wallet:2. Its triggers prove that the writing transaction has advanced the mark of
 // some lock. They do not prove that the lock is the row's, or that the reads came after the mark.
 // The statements replace those of RequireMark for the table, and vice versa.
-//
-// In MySQL and MariaDB, the triggers refuse Go guards older than 0.6, so upgrade those first. The
-// first statement fails if a function of such a release is installed.
 func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 	switch g.dialect {
 	case PostgreSQL.dialect:
@@ -101,11 +98,7 @@ func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 		// finds their marks, and age excludes those with the transaction IDs of a restored dump.
 		return g.requireMark(table, "current_setting('"+lockSetting+"', true)", "age(xmin) <= 0")
 	case MySQL.dialect:
-		triggers, err := g.requireMark(table, "cast("+lockVariable+" AS binary)")
-		if err != nil {
-			return nil, err
-		}
-		return append([]string{g.checkNamesLockMySQL()}, triggers...), nil
+		return g.requireMark(table, "cast("+lockVariable+" AS binary)")
 	}
 	// SQLite has no session variables. An index finds the marks of the only open transaction.
 	triggers, err := g.requireMark(table, "name")

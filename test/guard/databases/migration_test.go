@@ -13,6 +13,7 @@ import (
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/test/guard/servers"
 )
 
 // runScript runs a script with the database's command-line client, or SQLite's driver.
@@ -75,12 +76,7 @@ func TestPrintedMigrationRuns(t *testing.T) {
 	})
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		printed := func(flags ...string) string {
-			words := append([]string{"guard-sql", "mysql"}, flags...)
-			script, err := exec.CommandContext(b.Context(), coordd, words...).Output()
-			b.must(err)
-			return string(script)
-		}
+		printed := func(flags ...string) string { return b.printedMySQL(coordd, flags...) }
 		output, err := b.tryScript(printed("--idle-timeout=9s"))
 		advice := advisedFlags.FindStringSubmatch(output)
 		keeps := release == "current" && !b.engine.mariaDB()
@@ -103,12 +99,53 @@ func TestPrintedMigrationRuns(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
 		b.installRelease("0.5")
 		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
-		script, err := exec.CommandContext(b.Context(), coordd, "guard-sql", "mysql").Output()
-		b.must(err)
-		output := b.runScript(string(script))
+		output := b.runScript(b.printedMySQL(coordd))
 		if strings.Contains(output, "--require-mark") != (b.depositByCall("accounts", 34) != nil) {
 			b.Errorf("wrong warnings after a dump without routines:\n%s", output)
 		}
+	})
+}
+
+// printedMySQL returns the script of coordd guard-sql for MySQL.
+func (b *bench) printedMySQL(coordd string, flags ...string) string {
+	b.Helper()
+	words := append([]string{"guard-sql", "mysql"}, flags...)
+	script, err := exec.CommandContext(b.Context(), coordd, words...).Output()
+	b.must(err)
+	return string(script)
+}
+
+func TestAdviceOfMySQLWorks(t *testing.T) {
+	eachMySQL(t, func(b *bench, _ sqlguard.Server) {
+		if b.engine.mariaDB() {
+			return // it replaces the procedure, and needs no Performance Schema
+		}
+		coordd, err := localcluster.Build(t.Context(), t.TempDir())
+		b.must(err)
+		b.installRelease("0.15")
+		if output := b.runScript(b.printedMySQL(coordd)); !strings.Contains(output, "release 0.15") {
+			b.Errorf("no warning about the kept procedure:\n%s", output)
+		}
+		output := b.runScript(b.printedMySQL(coordd, "--replace", "--idle-timeout=9s"))
+		if output != "" {
+			b.Errorf("the replaced procedure has warnings:\n%s", output)
+		}
+
+		e := b.startAnother(servers.StartMySQL, "--performance-schema=OFF")
+		onEngine(b.T, e, sqlguard.Options{}, func(b *bench) {
+			output := b.runScript(b.printedMySQL(coordd, "--idle-timeout=1m"))
+			if !strings.Contains(output, "Schema is off") || strings.Contains(output, "account") {
+				b.Errorf("wrong warnings:\n%s", output)
+			}
+			tx := b.beginAt(levels{repeatableRead, readCommitted})
+			execute(b.T, tx, plainWrite)
+			if err := b.call(tx, "nested", 35); !refusesLevel(err) ||
+				!strings.Contains(err.Error(), "session to READ COMMITTED") {
+				b.Errorf("a late call: got %v", err)
+			}
+			execute(b.T, tx, "ROLLBACK", "SET SESSION TRANSACTION ISOLATION LEVEL "+readCommitted,
+				"BEGIN", plainWrite, mySQLCall, "COMMIT")
+		})
 	})
 }
 
@@ -172,23 +209,14 @@ func TestConcurrentMigrations(t *testing.T) {
 	})
 }
 
-// The function of 0.5 does not name its lock, so these triggers would refuse its callers.
-func TestAnyMarkIsRefusedBesideTooOldFunction(t *testing.T) {
+func TestAnyMarkWorksOnEveryInstallation(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
 		execute(b.T, b.db, b.marks.Migration()...)
-		triggers, err := b.marks.RequireAnyMark("accounts")
-		b.must(err)
-		err = b.try(triggers)
-		if (err != nil) != (release == "0.5") ||
-			err != nil && !strings.Contains(err.Error(), "DROP FUNCTION coordd_fence") {
-			b.Errorf("got %v", err)
-		}
-		if release != "current" {
-			b.must(b.oldProgram().depositByCall("accounts", 34))
-		}
-		execute(b.T, b.db, "DROP FUNCTION IF EXISTS coordd_fence")
-		b.must(b.try(triggers))
+		b.requireAnyMark()
 		b.must(b.depositByCall("accounts", 34))
+		if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+			b.Error("a write without the call passed")
+		}
 	})
 }

@@ -4,8 +4,10 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
 	"github.com/go-sql-driver/mysql"
@@ -213,5 +215,54 @@ func TestNoCallAcceptsOldSnapshot(t *testing.T) {
 				execute(b.T, tx, "ROLLBACK")
 			}
 		}
+	})
+}
+
+// FLUSH STATUS resets the counters from which the procedure learns that there is no snapshot. They
+// can then grow to the values of an earlier call again.
+func TestNoCallAcceptsOldSnapshotAfterFlushStatus(t *testing.T) {
+	eachProcedure(t, func(b *bench, _ procedure) {
+		const read = "SELECT count(*) FROM payments"
+		b.must(b.depositByCall("accounts", 33))
+		for _, savepoint := range []string{"DO 0", "SAVEPOINT s"} {
+			sessions := make([]*sql.DB, 30)
+			for i := range sessions {
+				sessions[i] = b.withoutTimeouts().db
+				execute(b.T, sessions[i], "SET SESSION TRANSACTION ISOLATION LEVEL "+repeatableRead,
+					"BEGIN", read, savepoint, "COMMIT", "BEGIN", mySQLCall, "COMMIT")
+			}
+			b.awaitSecondAfterFlush()
+			for i, tx := range sessions {
+				execute(b.T, tx, "FLUSH STATUS", "BEGIN")
+				execute(b.T, tx, slices.Repeat([]string{read}, i+1)...)
+				b.must(b.depositByCall("accounts", 34))
+				if err := b.call(tx, "accounts", 34); !isConflict(err) && !refusesLevel(err) {
+					b.Errorf("after %q and %d reads: got %v", savepoint, i+1, err)
+				}
+				execute(b.T, tx, "ROLLBACK", "BEGIN", mySQLCall, mySQLCall, "COMMIT")
+				b.must(tx.Close())
+			}
+		}
+	})
+}
+
+// awaitSecondAfterFlush waits until a FLUSH STATUS would get another time than the last one.
+func (b *bench) awaitSecondAfterFlush() {
+	b.Helper()
+	for seconds := 0; seconds == 0; time.Sleep(20 * time.Millisecond) {
+		row := b.db.QueryRowContext(b.Context(), "SHOW STATUS LIKE 'Uptime_since_flush_status'")
+		b.must(row.Scan(new(string), &seconds))
+	}
+}
+
+// The server computes its uptime from the session's clock.
+func TestCallsAtTheBeginningPassAtAnyTime(t *testing.T) {
+	eachProcedure(t, func(b *bench, _ procedure) {
+		for _, clock := range []string{"1", "unix_timestamp() - 1", "2000000000"} {
+			tx := b.beginAt(levels{repeatableRead, repeatableRead})
+			execute(b.T, tx, "SET timestamp = "+clock, mySQLCall, mySQLCall, "COMMIT")
+		}
+		tx := b.beginAt(levels{repeatableRead, repeatableRead})
+		execute(b.T, tx, mySQLCall, "DO sleep(1)", mySQLCall, "COMMIT")
 	})
 }

@@ -138,7 +138,27 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 	}
 }
 
-// Programs of the last release keep writing through the migration, and then beside new ones.
+// The guard of the last release is replaced while one of its transactions is open.
+func TestOldAndNewCallExcludeEachOther(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
+		b.installRelease("0.15")
+		if b.engine.dialect == sqlguard.MySQL { // with triggers, its migration waits for transactions
+			execute(b.T, b.db, "DROP TRIGGER accounts_mark_insert", "DROP TRIGGER accounts_mark_update",
+				"DROP TRIGGER accounts_mark_delete")
+		}
+		tx := b.begin(b.db)
+		b.must(b.call(tx, "accounts", 33))
+		b.migrate(b.replacement(), func(string) {})
+		successor := b.blocked(func() error { return b.depositByCall("accounts", 34) })
+		b.must(errors.Join(add(1)(b.Context(), tx), tx.Commit(), <-successor))
+		b.wantStaleCode(b.depositByCall("accounts", 33))
+		if got := b.balance(1); got != 2 {
+			b.Errorf("the balance is %d after 2 deposits", got)
+		}
+	})
+}
+
+// Programs of release 0.14 keep writing through the migration, and then beside new ones.
 func TestUpgradeWhileHoldersWrite(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 		b.installRelease("0.14")

@@ -23,6 +23,9 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
 		`SELECT 'The procedure of another account was kept, and works only while that account exists. '
   'To change its account or its settings, use --replace.'` +
 			ifRoutine + `'PROCEDURE' AND hex(definer) <> hex(current_user())`,
+		`SELECT 'The procedure of release 0.15 was kept, and can accept an old snapshot after '
+  'FLUSH STATUS. Use --replace.'` +
+			ifRoutine + `'PROCEDURE' AND locate('@coordd_savepoints', routine_definition)`,
 		`SELECT 'Triggers of release 0.5 refuse callers of the procedure. Repeat --require-mark.'` +
 			ifRoutine + `'PROCEDURE'
     AND EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = ` + schema + `
@@ -57,11 +60,13 @@ func warningsOnlyMySQL(settings sqlguard.Options, triggers bool) []string {
 	if triggers {
 		effect += ", and triggers check only that a lock''s last call came from the same connection"
 	}
-	queries = append(queries, `SELECT 'This account cannot read the table '
-  'performance_schema.events_transactions_current, so '
-  '`+effect+`.'
-  FROM dual WHERE `+isMySQL+` AND (NOT @@performance_schema OR NOT EXISTS (
+	effect += ". For a call late in a transaction, set the session to READ COMMITTED."
+	return append(queries, `SELECT 'The Performance Schema is off, so '
+  '`+effect+`'
+  FROM dual WHERE `+isMySQL+` AND NOT @@performance_schema`,
+		`SELECT 'This account cannot read performance_schema.events_transactions_current, so '
+  '`+effect+`'
+  FROM dual WHERE `+isMySQL+` AND @@performance_schema AND NOT EXISTS (
     SELECT 1 FROM information_schema.tables
-    WHERE table_schema = 'performance_schema' AND table_name = 'events_transactions_current'))`)
-	return queries
+    WHERE table_schema = 'performance_schema' AND table_name = 'events_transactions_current')`)
 }
