@@ -38,7 +38,7 @@ func coorddChooses() bool { return coorddState != 0 && getg().bubble != nil }
 //go:nosplit
 func coorddNext() uint64 {
 	coorddState += 0xa0761d6478bd642f
-	hi, lo := math.Mul64(coorddState, coorddState^0xe7037ed1a0b428db)
+	hi, lo := bits.Mul64(coorddState, coorddState^0xe7037ed1a0b428db)
 	return hi ^ lo
 }
 
