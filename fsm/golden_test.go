@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/script"
 	"github.com/coordd/coordd/internal/testkit/releases"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // golden holds, per released format, a log, the snapshot it ends in, and digests of what happened on the way. They are opened for ever: what was written once
@@ -28,6 +29,7 @@ const current = "v19"
 var rewriteGolden = flag.Bool("rewrite-golden", false, "write the golden files of the format that is not released yet")
 
 func TestGoldenFilesReadForEver(t *testing.T) {
+	testsize.Slow(t)
 	if *rewriteGolden {
 		if isReleased(t, filepath.Join(golden, current)) {
 			t.Fatalf("%s is released and must not change; set current to a new folder", current)

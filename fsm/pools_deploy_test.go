@@ -127,6 +127,7 @@ func (w *world) reactions(
 
 // With -v, this test prints the figures of each deploy at machine versions 10, 11 and the newest.
 func TestDeployKeepsPoolBalancedAndServed(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	deploys := []deploy{
 		{6, 24, 12_000, 30_000, 1500, 1500, 0}, {20, 2400, 12_000, 30_000, 1500, 1500, 0},
