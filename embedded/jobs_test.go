@@ -43,8 +43,8 @@ func TestJobsThroughTheClientOfANode(t *testing.T) {
 					t.Errorf("Once returned %q, %v; want %q", got, err, want)
 				}
 				got, err := locker.OncePer(ctx, "hourly", time.Hour, work)
-				if version == 0 && got != want || (err == nil) != (version == 0) {
-					t.Errorf("OncePer returned %q, %v", got, err)
+				if got != want || err != nil {
+					t.Errorf("OncePer returned %q, %v; want %q", got, err, want)
 				}
 			}
 		})
