@@ -150,7 +150,7 @@ final class Worker {
       case "done" -> command.emit("did", outcome(HOLDS.get(id)::done));
       case "wait_lost" -> background(command, "waited", () -> waitLost(command));
       case "holder" -> background(command, "holder", () -> holder(command));
-      case "close" -> command.emit("closed", outcome(command.locker()::close));
+      case "close" -> background(command, "closed", () -> close(command));
       case "fake" -> command.emit("faked", outcome(() -> control(command)));
       case "exit" -> System.exit(0);
       default -> throw new IllegalStateException("unknown command " + command);
@@ -262,6 +262,11 @@ final class Worker {
         .map(one -> "&found=1&client=" + encode(one.client()) + "&token=" + one.token()
             + "&meta=" + encode(one.meta()))
         .orElse("&found=0");
+  }
+
+  private static String close(Command command) {
+    command.locker().close();
+    return "";
   }
 
   private static Thread background(Command command, String event, Question question) {

@@ -3,17 +3,23 @@ package io.github.coordd;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * The partitions of one membership, and its reports about them. Any thread may call {@link #get}.
- * The other methods run on the engine's thread.
+ * The partitions of one membership, and its reports about them. Any thread may call {@link #get}
+ * and {@link #isUsedBy}. The other methods run on the engine's thread.
  */
 final class Assignment {
+  private static final long PACED_LEAVE_MS = 2000;
+  private static final long OVERDUE_MS = 10_000;
+  private static final int NUMBERS_IN_MESSAGE = 16;
+
   /** The number of the latest report. */
   long reports;
 
@@ -27,6 +33,12 @@ final class Assignment {
   /** The tokens whose work has stopped, until the cluster no longer lists them. */
   private final Map<Integer, Long> released = new HashMap<>();
 
+  /** When each partition that must move becomes overdue, until it has been logged or released. */
+  private final SequencedMap<Ownership, Long> overdueAt = new LinkedHashMap<>();
+
+  private final Loop.Timer overdueTimer;
+  private final Loop.Timer leaveTimer;
+  private long moveAllAt = Loop.NEVER;
   private List<Object> reportedFlags = List.of();
   private boolean hasNewRelease;
 
@@ -37,11 +49,17 @@ final class Assignment {
     this.session = session;
     this.onAssigned = onAssigned;
     this.onStopped = onStopped;
+    overdueTimer = engine.loop.new Timer(this::logOverdue);
+    leaveTimer = engine.loop.new Timer(() -> owned.values().forEach(this::move));
   }
 
   /** Returns null if the partition is not owned. */
   Ownership get(int number) {
     return owned.get(number);
+  }
+
+  boolean isUsedBy(Thread thread) {
+    return owned.values().stream().anyMatch(one -> one.isUsedBy(thread));
   }
 
   boolean isEmpty() {
@@ -61,7 +79,7 @@ final class Assignment {
       if (tokens.getOrDefault(one.number, 0L) != one.token) {
         one.lose("the cluster has taken it away");
       } else if (draining.contains((long) one.number)) {
-        one.stop();
+        move(one);
       }
     }
     tokens.forEach((number, token) -> {
@@ -77,6 +95,12 @@ final class Assignment {
       owned.put(number, one);
       onAssigned.accept(one);
     });
+    if ("leaving".equals(Replies.text(reply, "state"))) {
+      // The cluster moves a few partitions at a time, which only a warm-up is worth waiting for.
+      moveAllAt = Math.min(moveAllAt, engine.clock.now() + PACED_LEAVE_MS);
+      boolean hasNoWarmUp = Long.valueOf(0).equals(Replies.integer(reply, "warmup_ms"));
+      leaveTimer.set(hasNoWarmUp && !owned.isEmpty() ? moveAllAt : Loop.NEVER);
+    }
     return hasNewRelease;
   }
 
@@ -103,9 +127,39 @@ final class Assignment {
     return words;
   }
 
+  private void move(Ownership one) {
+    if (!one.isMoving()) {
+      overdueAt.put(one, engine.clock.now() + OVERDUE_MS);
+      scheduleOverdue();
+      one.stop();
+    }
+  }
+
+  private void scheduleOverdue() {
+    overdueTimer.set(overdueAt.isEmpty() ? Loop.NEVER : overdueAt.firstEntry().getValue());
+  }
+
+  private void logOverdue() {
+    List<String> awaited = owned.values().stream().filter(Ownership::isMoving)
+        .map(one -> one.number).sorted().map(String::valueOf).toList();
+    int more = awaited.size() - NUMBERS_IN_MESSAGE;
+    engine.log.warn("the worker of the pool '" + pool + "' still waits for the work of these "
+        + "partitions, which must move: "
+        + String.join(", ", more > 0 ? awaited.subList(0, NUMBERS_IN_MESSAGE) : awaited)
+        + (more > 0 ? " and " + more + " more" : ""));
+    long now = engine.clock.now();
+    overdueAt.values().removeIf(time -> time <= now);
+    scheduleOverdue();
+  }
+
   private void remove(Ownership stopped) {
     stopped.lose("it has been handed over");
     owned.remove(stopped.number);
+    overdueAt.remove(stopped);
+    scheduleOverdue();
+    if (owned.isEmpty()) {
+      leaveTimer.set(Loop.NEVER);
+    }
     release(stopped.number, stopped.token);
     onStopped.run();
   }

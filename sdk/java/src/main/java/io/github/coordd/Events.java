@@ -1,6 +1,5 @@
 package io.github.coordd;
 
-import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -37,7 +36,7 @@ final class Events {
         try {
           hook.accept(new Event(kind, claim.names(), duration, error == null ? null : error.get()));
         } catch (Throwable e) { // Other languages of the JVM also throw checked exceptions.
-          Log.LOGGER.log(Level.WARNING, "the hook of the Locker has failed", e);
+          Log.warnNow("the hook of the Locker has failed", e);
         } finally {
           delivered.complete(null);
         }

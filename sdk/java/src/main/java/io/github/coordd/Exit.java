@@ -17,6 +17,7 @@ import java.util.concurrent.TimeoutException;
 final class Exit {
   private static final Map<CompletableFuture<?>, Runnable> PENDING = new HashMap<>();
   private static final Thread HOOK = new Thread(null, Exit::awaitPending, "coordd-exit", 0, false);
+  private static final Thread NO_HOOK = new Thread(null, null, "coordd-unused", 0, false);
   private static boolean hasBegun;
 
   private Exit() {}
@@ -35,6 +36,16 @@ final class Exit {
       result.thenRun(() -> finished(result));
     }
     return !hasBegun;
+  }
+
+  /** Reports whether the JVM has begun to shut down, which is when its hooks cannot be changed. */
+  static boolean isRunningHooks() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(NO_HOOK);
+      return false;
+    } catch (IllegalStateException _) {
+      return true;
+    }
   }
 
   private static synchronized void finished(CompletableFuture<?> result) {

@@ -10,6 +10,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Answers the commands of a {@link FakeLocker} in memory, on the engine's thread. It relies on the
@@ -65,13 +66,13 @@ final class FakeCluster implements Connector {
   private final Engine engine;
   private final Loop.Timer timer;
   private final FakeJobs jobs = new FakeJobs();
-  private final Map<String, FakePool> pools = new HashMap<>();
+  private final Map<String, FakePool> pools = new ConcurrentHashMap<>();
   private final Map<String, Entry> entries = new LinkedHashMap<>();
 
   /** The holders and the waiters of each name that is in use, in the order of their arrival. */
   private final Map<String, Set<Entry>> queues = new HashMap<>();
 
-  private boolean isAvailable = true;
+  private volatile boolean isAvailable = true;
   private long now;
   private long lastId;
   private long lastToken;
@@ -132,6 +133,11 @@ final class FakeCluster implements Connector {
 
   FakePool pool(String name) {
     return pools.computeIfAbsent(name, _ -> new FakePool(name, () -> ++lastToken));
+  }
+
+  /** Reports whether a worker has a partition, or is about to get it. Any thread may call it. */
+  boolean isPromised(String pool, long number) {
+    return isAvailable && !engine.isClosed && pool(pool).promised.contains(number);
   }
 
   void setAvailable(boolean available) {

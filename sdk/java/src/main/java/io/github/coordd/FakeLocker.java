@@ -69,12 +69,14 @@ public final class FakeLocker extends Locker {
   public Pool pool(String name, int partitions) {
     Pool pool = super.pool(name, partitions);
     engine.loop.post(() -> cluster.pool(name).partitions = partitions);
+    pool.isPromised = number -> cluster.isPromised(name, number);
     return pool;
   }
 
   /**
    * Gives a partition to the worker of {@link Pool#run}, now or when it joins. The worker owns no
-   * others.
+   * others. {@link Pool#serve(String)} waits up to 5 s until it has the partition, so a test need
+   * not wait for the thread that calls {@code run}.
    *
    * @param pool the name of the pool
    * @param partition the number of the partition

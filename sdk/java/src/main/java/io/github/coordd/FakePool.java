@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -15,6 +16,9 @@ import java.util.function.Predicate;
 final class FakePool {
   /** It is 0 until the Locker has been asked for the pool. */
   int partitions;
+
+  /** What has been assigned since the last worker began to leave. Any thread may read it. */
+  final Set<Long> promised = ConcurrentHashMap.newKeySet();
 
   private final String name;
   private final LongSupplier tokens;
@@ -39,9 +43,11 @@ final class FakePool {
     Arguments.require(number >= 0 && number < (partitions == 0 ? 65_536 : partitions),
         "the pool has no such partition");
     assigned.add(number);
+    promised.add(number);
   }
 
   void revoke(long number) {
+    promised.remove(number);
     if (!assigned.remove(number)) {
       throw new IllegalStateException("'" + name + "/" + number + "' has not been assigned");
     }
@@ -53,6 +59,7 @@ final class FakePool {
       revoke(number);
     }
     assigned.remove(number);
+    promised.remove(number);
     release(number);
   }
 
@@ -103,7 +110,10 @@ final class FakePool {
         release(number);
       }
     }
-    isLeaving |= report.contains("LEAVING");
+    if (!isLeaving && report.contains("LEAVING")) {
+      isLeaving = true;
+      promised.clear();
+    }
     draining.addAll(isLeaving ? owned.keySet() : Set.of());
     List<Object> pairs = new ArrayList<>();
     owned.forEach((number, token) -> pairs.addAll(List.of(number, token)));

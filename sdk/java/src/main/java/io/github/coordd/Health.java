@@ -4,37 +4,80 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
-/** Runs a health check until its thread is interrupted. It reports a reason, or "" for health. */
-record Health(Callable<Boolean> check, Consumer<String> onResult) implements Runnable {
-  private static final long PAUSE_MS = 2000;
-  private static final long TIMEOUT_MS = 5000;
+/**
+ * Runs a health check until its thread is interrupted. It reports each change: a reason, or "" for
+ * health.
+ */
+final class Health implements Runnable {
+  /** {@code reasonMs} is the shortest time between two reasons, because each costs a write. */
+  record Times(long pauseMs, long timeoutMs, long reasonMs) {
+    static final Times DEFAULT = new Times(2000, 5000, 10_000);
+  }
+
+  private static final int MAX_ABANDONED = 3;
   private static final int MAX_REASON_BYTES = 256;
+
+  private final Callable<Boolean> check;
+  private final Consumer<String> onChange;
+  private final Clock clock;
+  private final Times times;
+
+  /** The threads that are inside the check. Between two calls, these are the abandoned ones. */
+  private final Set<Thread> calls = ConcurrentHashMap.newKeySet();
+
+  Health(Callable<Boolean> check, Consumer<String> onChange, Clock clock, Times times) {
+    this.check = check;
+    this.onChange = onChange;
+    this.clock = clock;
+    this.times = times;
+  }
+
+  boolean runsOn(Thread thread) {
+    return calls.contains(thread);
+  }
 
   @Override
   public void run() {
+    String reported = null;
+    long reportedAt = 0;
     try {
       while (true) {
-        var result = new FutureTask<>(check);
-        Thread thread = Thread.ofVirtual().name("coordd-health").start(result);
-        onResult.accept(await(result));
-        thread.join();
-        Thread.sleep(PAUSE_MS);
+        String result = calls.size() < MAX_ABANDONED
+            ? call() : MAX_ABANDONED + " calls of the health check have not ended";
+        if (reported == null || reported.isEmpty() != result.isEmpty()
+            || !reported.equals(result) && clock.now() - reportedAt >= times.reasonMs) {
+          reported = result;
+          reportedAt = clock.now();
+          onChange.accept(result);
+        }
+        Thread.sleep(times.pauseMs);
       }
     } catch (InterruptedException _) {
       // The worker has ended.
     }
   }
 
-  private static String await(FutureTask<Boolean> result) throws InterruptedException {
+  private String call() throws InterruptedException {
+    var result = new FutureTask<>(() -> {
+      calls.add(Thread.currentThread());
+      try {
+        return check.call();
+      } finally {
+        calls.remove(Thread.currentThread());
+      }
+    });
+    Threads.startPlatform("coordd-health-check", result);
     try {
-      return Boolean.TRUE.equals(result.get(TIMEOUT_MS, TimeUnit.MILLISECONDS))
+      return Boolean.TRUE.equals(result.get(times.timeoutMs, TimeUnit.MILLISECONDS))
           ? "" : "the health check has returned false";
     } catch (ExecutionException e) {
       var bytes = ByteBuffer.allocate(MAX_REASON_BYTES); // The encoder splits no character.
@@ -42,7 +85,7 @@ record Health(Callable<Boolean> check, Consumer<String> onResult) implements Run
       UTF_8.newEncoder().encode(reason, bytes, true);
       return UTF_8.decode(bytes.flip()).toString();
     } catch (TimeoutException _) {
-      return "the health check has no result after 5 s";
+      return "the health check has no result after " + times.timeoutMs / 1000 + " s";
     } finally {
       result.cancel(true);
     }

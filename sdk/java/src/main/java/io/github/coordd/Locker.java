@@ -473,13 +473,21 @@ public sealed class Locker implements AutoCloseable permits FakeLocker {
   /**
    * Ends all waits, and refuses new calls, with a {@link LockerClosedException}. It waits up to 2 s
    * until the cluster has removed the waits, even if the thread is interrupted. Each {@link Held}
-   * keeps its lock until it is closed itself, and the connections end with the last one. Workers of
-   * pools hand their partitions over, which may take longer: {@link Pool#run} returns at its end.
-   * The call may be repeated.
+   * keeps its lock until it is closed itself, and the connections end with the last one.
+   *
+   * <p>Workers hand their partitions over. The call waits up to 25 s for all of them together, and
+   * logs it if that is not enough. It does not wait for a worker for which {@link Pool#leave()} or
+   * an earlier call has timed out. It waits for none on a thread that is in a worker's function,
+   * load, save or health check, or that has an open block of {@code serve}.
    */
   @Override
   public void close() {
+    long until = engine.clock.now() + Run.LEAVE_MS;
     engine.close();
+    var runs = pools.values().stream().map(pool -> pool.run).filter(Objects::nonNull).toList();
+    if (runs.stream().noneMatch(Run::isInsideWork)) {
+      runs.forEach(run -> run.awaitAtClose(until - engine.clock.now()));
+    }
   }
 
   private Held acquire(Claim claim) throws InterruptedException {

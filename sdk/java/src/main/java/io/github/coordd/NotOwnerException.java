@@ -4,14 +4,16 @@ import java.util.Optional;
 
 /** This process does not serve the key now. Refuse the request, so that its sender tries again. */
 public final class NotOwnerException extends CoorddException {
+  static final String ONE_PROCESS = "A worker is one process with its own ID and address, so copies"
+      + " of a program, such as those of a server that forks or reloads, cannot share them";
+
   private static final long serialVersionUID = 1;
 
   /** The route, or null. */
   private final Route route;
 
-  NotOwnerException(String partition, Route route) {
-    super("this process does not serve '" + partition + "'"
-        + (route == null || route.worker().isEmpty() ? "" : "; its owner is " + route.worker()));
+  NotOwnerException(String message, Route route) {
+    super(message);
     this.route = route;
   }
 

@@ -1,6 +1,5 @@
 package io.github.coordd;
 
-import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -54,8 +53,8 @@ final class Once implements Call, Request {
         engine.loop.tryToPost(early::stop);
         // An error would make the caller repeat finished work.
         if (block.isDone && new Once(engine, block).mark() instanceof String problem) {
-          Log.LOGGER.log(Level.WARNING, "the work of " + claim.label()
-              + " has finished, but may run again, because its mark could not be set: " + problem);
+          Log.warnNow("the work of " + claim.label() + " has finished, but may run again, because "
+              + "its mark could not be set: " + problem, null);
         }
       }
       return Outcome.RAN;

@@ -1,5 +1,7 @@
 package io.github.coordd;
 
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -17,14 +19,24 @@ final class Ownership {
   /** Until this time, the function counts as failing. */
   volatile long failingUntil;
 
+  /** The thread that has begun each block, and that of the function. */
+  final Map<Object, Thread> threads = new ConcurrentHashMap<>();
+
   private final Session session;
   private final Consumer<Ownership> onStopped;
   private final CountDownLatch moving = new CountDownLatch(1);
+
+  private final CountDownLatch loadedOrMoving = new CountDownLatch(1);
+
+  /** The partition must move, and has at most one user left. */
+  private final CountDownLatch lastUser = new CountDownLatch(1);
 
   /** The number of users, with the bit STOPPING once no further one may enter. */
   private final AtomicInteger users = new AtomicInteger();
 
   private volatile String loss;
+  private volatile Object state;
+  private volatile boolean isLoaded;
 
   /** {@code onStopped} is called once, after {@link #stop} and the exit of the last user. */
   Ownership(String pool, int number, long token, Session session, Clock clock,
@@ -43,17 +55,53 @@ final class Ownership {
   }
 
   void exit() {
-    if (users.decrementAndGet() == STOPPING) {
+    onUsersLeft(users.decrementAndGet());
+  }
+
+  void stop() {
+    int before = users.getAndUpdate(count -> count | STOPPING);
+    moving.countDown();
+    loadedOrMoving.countDown();
+    if (before >= 0) {
+      onUsersLeft(before | STOPPING);
+    }
+  }
+
+  private void onUsersLeft(int count) {
+    if (count == STOPPING + 1) {
+      lastUser.countDown();
+    } else if (count == STOPPING) {
       onStopped.accept(this);
     }
   }
 
-  void stop() {
-    boolean wasUnused = users.getAndUpdate(count -> count | STOPPING) == 0;
-    moving.countDown();
-    if (wasUnused) {
-      onStopped.accept(this);
-    }
+  boolean isMoving() {
+    return users.get() < 0;
+  }
+
+  boolean isUsedBy(Thread thread) {
+    return threads.containsValue(thread);
+  }
+
+  /** Waits until the partition must move, and the caller is its only user. */
+  void awaitOtherUsers() throws InterruptedException {
+    lastUser.await();
+  }
+
+  Object state() {
+    return state;
+  }
+
+  /** Lets blocks begin. */
+  void setState(Object loaded) {
+    state = loaded;
+    isLoaded = true;
+    loadedOrMoving.countDown();
+  }
+
+  /** Returns false at the timeout, and at once if the partition must move before its load. */
+  boolean awaitState(long timeoutMs) throws InterruptedException {
+    return isLoaded || loadedOrMoving.await(timeoutMs, TimeUnit.MILLISECONDS) && isLoaded;
   }
 
   void lose(String reason) {
@@ -77,6 +125,9 @@ final class Ownership {
   }
 
   boolean waitMoving(long timeoutMs) throws InterruptedException {
+    if (timeoutMs == 0 && Thread.currentThread().isVirtual()) {
+      Thread.yield(); // Nothing preempts a virtual thread that computes.
+    }
     long now = clock.exactNow();
     long end = now + timeoutMs;
     // It also wakes at the deadline, so that the loss does not depend on the engine's thread.

@@ -18,6 +18,9 @@ public final class Partition implements AutoCloseable {
   Partition(Ownership ownership, boolean isBlock) {
     this.ownership = ownership;
     this.isBlock = isBlock;
+    if (isBlock) {
+      ownership.threads.put(this, Thread.currentThread());
+    }
   }
 
   /**
@@ -48,6 +51,19 @@ public final class Partition implements AutoCloseable {
   }
 
   /**
+   * Returns the result of {@linkplain WorkerOptions#withLoad the load}, as in
+   * {@code Map<String, Long> cache = part.state()}. The function and all blocks share it, and
+   * blocks can run concurrently, even for one key.
+   *
+   * @param <S> the type that the load returns. Another type causes a {@link ClassCastException}.
+   * @return the state, or null if there is no load, or it has not returned yet
+   */
+  @SuppressWarnings("unchecked")
+  public <S> S state() {
+    return (S) ownership.state();
+  }
+
+  /**
    * Checks that the partition is safe now. One that must move is safe until its work has returned.
    *
    * @throws LockLostException if the partition was lost, or its block has been closed
@@ -71,7 +87,8 @@ public final class Partition implements AutoCloseable {
   }
 
   /**
-   * Waits until the partition must move or is lost. The work should then return promptly.
+   * Waits until the partition must move or is lost. The work should then return promptly. On a
+   * virtual thread, a timeout of zero lets other threads run.
    *
    * @param timeout from zero to {@code ChronoUnit.FOREVER.getDuration()}
    * @return true if the partition must move or is lost, and false at the timeout
@@ -94,19 +111,34 @@ public final class Partition implements AutoCloseable {
       try {
         ownership.check(0);
       } finally {
+        ownership.threads.remove(this);
         ownership.exit();
       }
     }
   }
 
-  /** The function of {@link Pool#run(WorkerOptions, Partition.Work)}. */
+  /** The function of {@link WorkerOptions#withLoad}. */
+  @FunctionalInterface
+  public interface Load {
+    /**
+     * Prepares a partition that this process has just got.
+     *
+     * @param part the partition
+     * @return its {@linkplain Partition#state state}, which may be null
+     * @throws Exception if the load fails. That is logged, and the call is repeated after a pause.
+     */
+    Object load(Partition part) throws Exception;
+  }
+
+  /** The function of {@link Pool#run(WorkerOptions, Partition.Work)}, or a save. */
   @FunctionalInterface
   public interface Work {
     /**
-     * Works on a partition until {@link Partition#waitMoving} returns true.
+     * Works on a partition until {@link Partition#waitMoving} returns true, or saves its state.
      *
      * @param part the partition, which is released after this call has returned
-     * @throws Exception if the work fails. That is logged, and the call is repeated after a pause.
+     * @throws Exception if the work fails. That is logged, and the call is repeated after a pause,
+     *     unless it is a save.
      */
     void run(Partition part) throws Exception;
   }

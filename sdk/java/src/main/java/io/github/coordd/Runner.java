@@ -1,9 +1,10 @@
 package io.github.coordd;
 
-import java.lang.System.Logger.Level;
-
-/** Calls the function of one partition until it must move. It runs on a thread of its own. */
-record Runner(Ownership ownership, Partition.Work work) implements Runnable {
+/**
+ * Calls the load, the function and the save of one partition, on a thread of its own. Each of them
+ * may be null.
+ */
+record Runner(Ownership ownership, WorkerOptions options, Partition.Work work) implements Runnable {
   private static final long FIRST_PAUSE_MS = 100;
   private static final long MAX_PAUSE_MS = 10_000;
   private static final long MAX_RECOVERY_MS = 120_000;
@@ -12,14 +13,30 @@ record Runner(Ownership ownership, Partition.Work work) implements Runnable {
   /** The caller has entered the ownership for it. */
   @Override
   public void run() {
+    ownership.threads.put(Runner.class, Thread.currentThread());
     try {
-      repeat();
+      if (options.load != null
+          && !repeat("the load", part -> ownership.setState(options.load.load(part)))) {
+        return;
+      }
+      if (work != null && repeat("the work", work) && !isMovingAfter(0)) {
+        Log.warnNow(
+            "the work for '" + ownership.name + "' has returned early, and is not run again", null);
+      }
+      if (options.save != null) {
+        awaitBlocks();
+        if (!ownership.isLost(ownership.clock.exactNow())) {
+          succeeds("the save", options.save);
+        }
+      }
     } finally {
+      ownership.threads.remove(Runner.class);
       ownership.exit();
     }
   }
 
-  private void repeat() {
+  /** Repeats a step until it succeeds. Returns false if the partition must move before that. */
+  private boolean repeat(String what, Partition.Work step) {
     long pauseMs = FIRST_PAUSE_MS;
     long tookMs = 0;
     int failures = 0;
@@ -28,9 +45,9 @@ record Runner(Ownership ownership, Partition.Work work) implements Runnable {
       // With a fixed time, a function that always fails after a long timeout would seem to recover.
       long recoveryMs = Math.clamp(2 * tookMs, MAX_PAUSE_MS, MAX_RECOVERY_MS);
       ownership.failingUntil = failures >= FAILURES_TO_REPORT ? began + recoveryMs : 0;
-      if (succeeds()) {
+      if (succeeds(what, step)) {
         ownership.failingUntil = 0;
-        return;
+        return true;
       }
       tookMs = ownership.clock.now() - began;
       failures = tookMs > recoveryMs ? 1 : failures + 1;
@@ -38,19 +55,16 @@ record Runner(Ownership ownership, Partition.Work work) implements Runnable {
       pauseMs = tookMs > MAX_PAUSE_MS ? FIRST_PAUSE_MS : pauseMs;
       waitMs = Timeout.jitter(pauseMs);
     }
+    return false;
   }
 
-  private boolean succeeds() {
+  private boolean succeeds(String what, Partition.Work step) {
     try {
-      work.run(new Partition(ownership, false));
-      if (!isMovingAfter(0)) {
-        Log.LOGGER.log(Level.WARNING,
-            "the work for '" + ownership.name + "' has returned early, and is not run again");
-      }
+      step.run(new Partition(ownership, false));
       return true;
     } catch (Throwable e) { // An error must not leave the partition owned and without its work.
       if (!(e instanceof LockLostException && ownership.isLost(ownership.clock.now()))) {
-        Log.LOGGER.log(Level.WARNING, "the work for '" + ownership.name + "' has failed", e);
+        Log.warnNow(what + " for '" + ownership.name + "' has failed", e);
       }
       return false;
     }
@@ -60,6 +74,17 @@ record Runner(Ownership ownership, Partition.Work work) implements Runnable {
     while (true) {
       try {
         return ownership.waitMoving(waitMs);
+      } catch (InterruptedException _) {
+        // Only the work can have interrupted this thread.
+      }
+    }
+  }
+
+  private void awaitBlocks() {
+    while (true) {
+      try {
+        ownership.awaitOtherUsers();
+        return;
       } catch (InterruptedException _) {
         // Only the work can have interrupted this thread.
       }

@@ -14,14 +14,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The conformance suite has the cases that all packages share. These are Java's own. */
 @Timeout(60)
@@ -137,32 +141,95 @@ class PoolTest {
     assertFalse(started.take().waitMoving(ZERO));
   }
 
-  @Test
-  void eachPartitionHasItsVirtualThreadWithTheClassLoaderOfTheCaller() throws Exception {
-    final int count = 4096;
+  @ParameterizedTest
+  @CsvSource({"256, false", "257, true", "4096, true"})
+  void eachPartitionHasItsThreadWithTheContextOfTheCaller(int count, boolean isVirtual)
+      throws Exception {
+    var tenant = new InheritableThreadLocal<String>();
     var loader = new ClassLoader() {};
     var threads = new LinkedBlockingQueue<List<Object>>();
+    var checks = new LinkedBlockingQueue<String>();
     Pool large = locker.pool("large", count);
     var cluster = (FakeCluster) locker.engine.connector;
     for (int i = 0; i < count; i++) {
       int number = i;
       locker.engine.loop.post(() -> cluster.pool("large").assign(number));
     }
-    var result = FakeNode.background(() -> {
+    final var result = FakeNode.background(() -> {
       Thread.currentThread().setContextClassLoader(loader);
-      large.run(OPTIONS, part -> {
+      tenant.set("a");
+      large.run(OPTIONS.withHealthy(() -> checks.add(tenant.get())), part -> {
         Thread own = Thread.currentThread();
-        threads.add(List.of(own.isVirtual(), own.getContextClassLoader()));
+        threads.add(List.of(own.isVirtual(), own.getContextClassLoader(), tenant.get()));
         part.waitMoving(MINUTE);
       });
       return null;
     });
     for (int i = 0; i < count; i++) {
-      assertEquals(List.of(true, loader), threads.take());
+      assertEquals(List.of(isVirtual, loader, "a"), threads.take());
     }
+    assertEquals("a", checks.take());
     locker.close();
     result.get();
     assertSame(large, locker.pool("large", count));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"32, false", "1024, true"})
+  void partitionsThatComputeTakeTurns(int size, boolean callsWaitMoving) throws Exception {
+    final int count = 32;
+    var began = new CountDownLatch(count);
+    var checked = new CountDownLatch(1);
+    var mayEnd = new AtomicBoolean();
+    for (int i = 0; i < count; i++) {
+      locker.assign("busy", i);
+    }
+    var options = OPTIONS.withHealthy(() -> {
+      checked.countDown();
+      return true;
+    });
+    run(locker.pool("busy", size), options, part -> {
+      began.countDown();
+      while (!mayEnd.get() && !(callsWaitMoving && part.waitMoving(ZERO))) {
+        Thread.onSpinWait();
+      }
+      part.waitMoving(MINUTE);
+    });
+    try {
+      began.await();
+      checked.await();
+    } finally {
+      mayEnd.set(true);
+    }
+  }
+
+  @Test
+  void serveFollowsAssignEvenBeforeRunHasBegun() throws Exception {
+    for (int i = 0; i < 20; i++) {
+      locker.assign("p", 0);
+      final var result = FakeNode.background(() -> {
+        Thread.sleep(10);
+        pool.run(OPTIONS);
+        return null;
+      });
+      pool.serve("k").close();
+      assertTrue(pool.leave());
+      result.get();
+    }
+  }
+
+  @Test
+  void refusalExplainsThatNoWorkerRuns() throws Exception {
+    assertTrue(refusal().contains("no call of run is active"), refusal());
+    run(pool, OPTIONS, this::stay);
+    while (!pool.hasStarted()) {
+      Thread.sleep(5);
+    }
+    assertEquals("this process does not serve 'p/0'", refusal());
+  }
+
+  private String refusal() {
+    return assertThrows(NotOwnerException.class, () -> pool.serve("k")).getMessage();
   }
 
   @Test
@@ -173,8 +240,10 @@ class PoolTest {
     locker.setAvailable(false);
     assertTrue(first.waitMoving(MINUTE));
     assertThrows(LockLostException.class, first::check);
+    assertFalse(pool.hasStarted());
     locker.setAvailable(true);
     assertTrue(started.take().token() > first.token());
+    assertTrue(pool.hasStarted());
   }
 
   @Test
@@ -202,34 +271,5 @@ class PoolTest {
     }
     assertEquals(62, used.lastIndexOf(locker.engine.opens));
     assertEquals("", pool.owner("k").worker());
-  }
-
-  @Test
-  void reasonOfFailedCheckFitsIntoReport() throws Exception {
-    var reasons = new LinkedBlockingQueue<String>();
-    Thread checks = Thread.startVirtualThread(new Health(() -> {
-      throw new IllegalStateException("😀".repeat(100));
-    }, reasons::add));
-    String reason = reasons.take();
-    checks.interrupt();
-    int bytes = reason.getBytes(UTF_8).length;
-    assertTrue(reason.endsWith("😀") && bytes > 252 && bytes <= 256, reason);
-  }
-
-  @Test
-  void changingReasonIsReportedOnce() throws Exception {
-    try (var node = new FakeNode();
-        var real = Locker.builder().endpoints(node.address()).build()) {
-      node.replies.put("POOL.JOIN", () -> FakeNode.map("incarnation", "1-0", "partitions", 1));
-      node.replies.put("POOL.SYNC", () -> FakeNode.map("incarnation", "1-0", "report", 9));
-      var checks = new AtomicInteger();
-      run(real.pool("p", 1), OPTIONS.withHealthy(() -> {
-        throw new IllegalStateException("check " + checks.incrementAndGet());
-      }), this::stay);
-      while (checks.get() < 3 || node.requests.stream().noneMatch(r -> r.contains("UNHEALTHY"))) {
-        Thread.sleep(10);
-      }
-      assertTrue(node.requests.stream().noneMatch(request -> request.contains("check 2")));
-    }
   }
 }
