@@ -7,6 +7,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** A leader's loop: Leader ADDRESS. Of all instances, one writes a report every second. */
 final class Leader {
@@ -18,7 +19,8 @@ final class Leader {
   private static void stop() {
     stopping = true; // ends the work of a leader
     LOCKER.close(); // ends the wait of a standby
-    STOPPED.join(); // The JVM would otherwise halt before the release.
+    // The JVM would otherwise halt before the release. Work that hangs must not prevent the exit.
+    STOPPED.completeOnTimeout(null, 25, TimeUnit.SECONDS).join();
   }
 
   private static void lead(String address) throws InterruptedException, SQLException {

@@ -4,7 +4,6 @@ import io.github.coordd.Partition;
 import io.github.coordd.WorkerOptions;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 
 /** A fenced outbox relay: Relay ID. Each partition's messages are published once, and in order. */
 final class Relay {
@@ -15,12 +14,28 @@ final class Relay {
         RETURNING id, payload)
       INSERT INTO published (id, payload, token) SELECT id, payload, ? FROM sent ORDER BY id
       """;
-  private static final HikariDataSource DATABASE = new HikariDataSource();
+  private static final HikariDataSource DATABASE = connect(4); // All partitions share these.
+  // The health check must not wait behind a backlog.
+  private static final HikariDataSource HEALTH = connect(1);
+
+  private static HikariDataSource connect(int connections) {
+    var source = new HikariDataSource();
+    source.setJdbcUrl(System.getenv("JDBC_URL"));
+    source.setMaximumPoolSize(connections);
+    // A partition cannot move while its function waits for the database.
+    source.setConnectionTimeout(15_000);
+    source.addDataSourceProperty("socketTimeout", "10");
+    // A process that is paused inside a transaction would otherwise block its successor.
+    source.setConnectionInitSql(
+        "SET statement_timeout = '8s'; SET idle_in_transaction_session_timeout = '10s'");
+    return source;
+  }
 
   private static void relay(Partition part) throws InterruptedException, SQLException {
     var pause = Duration.ZERO;
     while (!part.waitMoving(pause)) {
-      pause = publish(part) ? Duration.ZERO : Duration.ofSeconds(1);
+      // Without a pause, a backlog would take its connection back from the partitions that wait.
+      pause = Duration.ofMillis(publish(part) ? 10 : 1000);
     }
   }
 
@@ -47,29 +62,17 @@ final class Relay {
   }
 
   private static boolean isHealthy() throws SQLException {
-    try (var db = DATABASE.getConnection();
+    try (var db = HEALTH.getConnection();
         var statement = db.createStatement()) {
       return statement.execute("SELECT 1");
     }
   }
 
   public static void main(String[] args) throws InterruptedException {
-    DATABASE.setJdbcUrl(System.getenv("JDBC_URL"));
-    DATABASE.setMaximumPoolSize(4); // All partitions share these connections.
-    // A process that is paused inside a transaction would otherwise block its successor.
-    DATABASE.setConnectionInitSql("SET idle_in_transaction_session_timeout = '10s'");
-
     var locker = new Locker();
-    var stopped = new CompletableFuture<Void>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> {
-      locker.close();
-      stopped.join(); // The JVM would otherwise halt before the hand-over has ended.
-    }));
-    try {
-      var options = WorkerOptions.of(args[0]).withHealthy(Relay::isHealthy);
-      locker.pool("outbox", 32).run(options, Relay::relay);
-    } finally {
-      stopped.complete(null);
-    }
+    // At SIGTERM or Ctrl-C, close hands the partitions over, and waits up to 25 s for that.
+    Runtime.getRuntime().addShutdownHook(new Thread(locker::close));
+    var options = WorkerOptions.of(args[0]).withHealthy(Relay::isHealthy);
+    locker.pool("outbox", 32).run(options, Relay::relay);
   }
 }

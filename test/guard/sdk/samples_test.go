@@ -51,6 +51,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		})
 		t.Run("spring", sample{d, dir, java("SpringReport")}.testSpringReport)
 		t.Run("spring-shutdown", sample{d, dir, java("SpringShop")}.testSpringShutdown)
+		t.Run("spring-counter", sample{d, dir, java("Counter")}.testSpringCounter)
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)
