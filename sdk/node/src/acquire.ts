@@ -271,7 +271,7 @@ export class Acquire implements Call, Owner, Subscriber {
     if (code === "DONE") {
       this.cancel(ALREADY_DONE);
     } else if (code === "HELD") {
-      this.fail(busyError(this.claim.names, text, this.engine.ownIds));
+      this.fail(busyError(this.claim.names, error, this.engine.ownIds));
     } else if (["NOSESSION", "CANCELLED", "NOTHELD"].includes(code)) {
       // The session may keep a loss, which its next renewal would blame on the next grant.
       this.#session?.lose(text);

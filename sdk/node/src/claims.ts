@@ -1,4 +1,5 @@
 import { checkBytes, checkCount, checkOptions, inRange } from "./arguments.js";
+import type { Context } from "./context.js";
 import type { Command } from "./resp.js";
 import { DAY_MS } from "./time.js";
 import type { LockOptions, PermitOptions, WeightedPermitOptions } from "./types.js";
@@ -33,6 +34,8 @@ export interface Claim {
   signal: AbortSignal | undefined;
   /** Only the lock of a scheduled job has a run. */
   run?: Run;
+  /** That of the caller, if the Locker has a hook. */
+  context?: Context;
 }
 
 /** The run of a scheduled job that a call of `once` asks for. */

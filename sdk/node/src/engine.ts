@@ -122,8 +122,6 @@ export class Engine implements ConnectorHost {
     this.loop.run(() => this.calls.forEach((call) => call.onLockerClosed?.()));
     const end = (call: Call) => new Promise<void>((resolve) => this.#awaited.set(call, resolve));
     await Promise.all(this.calls.filter((call) => call.delaysClose).map(end));
-    // The flush that closes the connections runs first.
-    await new Promise<void>((resolve) => this.loop.afterReads(resolve));
   }
 
   #count(call: Call, change: number): void {

@@ -1,8 +1,9 @@
 import type { Route } from "./route.js";
 
 /**
- * The base class of this package's errors. It is thrown itself only for an unexpected error inside
- * the package, which is its `cause`. Bad arguments are a `TypeError` or a `RangeError`.
+ * The base class of this package's errors. It is thrown itself for a worker whose work does not end
+ * after a loss, and for an unexpected error inside the package, which is its `cause`. Bad arguments
+ * are a `TypeError` or a `RangeError`.
  */
 export class CoorddError extends Error {
   // A field would be set too late for the first line of the stack.

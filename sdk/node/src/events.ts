@@ -18,8 +18,10 @@ export class Events {
 
   /** The hook runs after the engine's step, so it may fail, or call the Locker. */
   report(kind: LockEvent["kind"], claim: Claim, since: number, error?: CoorddError): void {
-    Promise.resolve({ kind, names: claim.names, ms: now() - since, error })
-      .then(this.hook)
-      .catch((error: unknown) => warn(`onEvent has failed: ${inspect(error)}`));
+    claim.context?.runInAsyncScope(() => {
+      Promise.resolve({ kind, names: claim.names, ms: now() - since, error })
+        .then(this.hook)
+        .catch((error: unknown) => warn(`onEvent has failed: ${inspect(error)}`));
+    });
   }
 }

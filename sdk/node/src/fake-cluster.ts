@@ -7,6 +7,7 @@ import type { Timer } from "./loop.js";
 import { type Command, fields, Push, type Reply, ReplyError } from "./resp.js";
 import { FORCED_LOSS, Session } from "./session.js";
 import { now } from "./time.js";
+import { Waiters } from "./waiters.js";
 
 /** A Locker whose options are a key here uses that engine. Its public types do not show this. */
 export const fakeEngines = new WeakMap<object, Engine>();
@@ -78,6 +79,10 @@ export class FakeCluster {
     this.engine = new Engine(() => (user) => this.#connect(user), events);
   }
 
+  get isServing(): boolean {
+    return this.#isAvailable && !this.engine.isClosed;
+  }
+
   take(name: string): void {
     if (this.#locks.has(name)) throw new Error(`"${name}" is in use`);
     const options = new Map<unknown, string>();
@@ -116,6 +121,7 @@ export class FakeCluster {
     const newPool = () =>
       new FakePool(
         name,
+        new Waiters(this.engine),
         () => ++this.#lastToken,
         (push) => this.#push(push),
       );
@@ -124,7 +130,7 @@ export class FakeCluster {
 
   /** Calls a control of a pool, whose worker and router are up to date before and afterwards. */
   control(change: () => void): void {
-    const flush = () => this.engine.loop.run(() => this.engine.flush());
+    const flush = () => this.engine.loop.flush();
     flush();
     change();
     flush();

@@ -3,7 +3,7 @@ import { checkName } from "./claims.js";
 import { Events } from "./events.js";
 import { FakeCluster, fakeEngines } from "./fake-cluster.js";
 import { Locker } from "./locker.js";
-import { MAX_PARTITIONS } from "./pool.js";
+import { type LockerPool, MAX_PARTITIONS } from "./pool.js";
 import type { Pool, PoolOptions } from "./pool-types.js";
 import type { LockerOptions } from "./types.js";
 
@@ -38,13 +38,19 @@ export class FakeLocker extends Locker {
   }
 
   /** The worker of this pool owns only the partitions that {@link FakeLocker.assign} gives it. */
-  override pool(name: string, options: PoolOptions): Pool {
-    const pool = super.pool(name, options);
-    this.#cluster.pool(name).partitions = pool.partitions;
+  override pool<State = unknown>(name: string, options: PoolOptions): Pool<State> {
+    const pool = super.pool<State>(name, options);
+    const fake = this.#cluster.pool(name);
+    fake.partitions = pool.partitions;
+    (pool as unknown as LockerPool).awaitAssigned = (number, isReady) =>
+      fake.awaitAssigned(number, () => isReady() || !this.#cluster.isServing);
     return pool;
   }
 
-  /** Gives a partition to the worker of the pool with this name, before or after it has joined. */
+  /**
+   * Gives a partition to the worker of the pool with this name, before or after it has joined. A
+   * call of `serve` waits for up to 5 s until the worker has it.
+   */
   assign(pool: string, partition: number): void {
     this.#control("assign", pool, partition);
   }

@@ -1,4 +1,6 @@
 import { type Command, fields, Push, type Reply, ReplyError } from "./resp.js";
+import { ANSWER_MS, now } from "./time.js";
+import type { Waiters } from "./waiters.js";
 
 interface Member {
   id: string;
@@ -19,6 +21,7 @@ export class FakePool {
 
   constructor(
     private readonly name: string,
+    private readonly changed: Waiters,
     private readonly newToken: () => number,
     private readonly push: (push: Push) => void,
   ) {}
@@ -26,6 +29,12 @@ export class FakePool {
   assign(number: number): void {
     this.#assigned.add(number);
     this.#onChange();
+  }
+
+  /** Waits while a partition is assigned and `isReady` is false, as before the call of `run`. */
+  async awaitAssigned(number: number, isReady: () => boolean): Promise<void> {
+    const until = now() + ANSWER_MS;
+    while (this.#assigned.has(number) && !isReady() && (await this.changed.wait(until - now())));
   }
 
   revoke(number: number): void {
@@ -61,6 +70,7 @@ export class FakePool {
     const hasLeft = member.isLeaving && this.#owned.size === 0;
     return this.#reply({
       state: hasLeft ? "left" : member.isLeaving ? "leaving" : "active",
+      warmup_ms: 0,
       owned: [...this.#owned].flat(),
       draining: [...this.#owned.keys()].filter((n) => member.isLeaving || !this.#assigned.has(n)),
     });
@@ -83,6 +93,7 @@ export class FakePool {
       if (!this.#owned.has(number)) this.#owned.set(number, this.newToken());
     }
     this.#version++;
+    this.changed.wake();
     this.push(new Push(["sync", this.name, this.#member?.id ?? ""]));
     this.push(new Push(["pool", this.name, this.#table()]));
   }

@@ -1,5 +1,6 @@
 import timers from "node:timers";
 
+import { SHARED_CONTEXT } from "./context.js";
 import { Heap, type HeapItem } from "./heap.js";
 import { exactNow, now } from "./time.js";
 
@@ -51,6 +52,11 @@ export class Loop {
 
   /** Sends what is due at once, instead of at the end of this turn of the event loop. */
   flush(): void {
+    SHARED_CONTEXT.runInAsyncScope(this.#flush);
+  }
+
+  /** All sockets, lookups and timers of a Locker are made here, or in their callbacks. */
+  readonly #flush = (): void => {
     this.#guard(() => this.owner.flush());
     const [{ first }, staysAlive] = [this.timers, this.owner.keepsProcessAlive()];
     const due =
@@ -62,7 +68,7 @@ export class Loop {
     }
     if (staysAlive) this.#tick?.ref();
     else this.#tick?.unref();
-  }
+  };
 
   #onTick(): void {
     [this.#tick, this.#tickAt] = [undefined, Infinity];

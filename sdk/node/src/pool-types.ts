@@ -7,19 +7,31 @@ export interface PoolOptions {
 }
 
 /** How a worker joins its pool. */
-export interface WorkerOptions {
+export interface WorkerOptions<State = unknown> {
   /** Names the worker, in 1 to 128 bytes. A worker waits while another one has its ID. */
   id: string;
   /** Where routers reach the worker, in up to 256 bytes. */
   address?: string | undefined;
   /**
    * Is called at the start and then every 2 s. If it fails, takes over 5 s, or gives a falsy result
-   * other than `undefined`, the cluster moves the partitions to healthy workers.
+   * other than `undefined`, the cluster moves the partitions to healthy workers. A call that takes
+   * longer is abandoned. While three of those are still running, no further one begins.
    */
   healthy?: (() => unknown) | undefined;
   /**
+   * Returns the {@link Partition.state} of a partition, before its work and its blocks begin. It is
+   * repeated like work that fails, until the partition must move.
+   */
+  load?: ((partition: Partition) => State | PromiseLike<State>) | undefined;
+  /**
+   * Is called once at a move, after the work and all blocks have ended, while the token is still
+   * valid. It is not called after a loss, or if `load` has not succeeded. Its failure is a warning
+   * of the process, and the partition moves all the same.
+   */
+  save?: ((partition: Partition<State>) => unknown) | undefined;
+  /**
    * How long the partitions outlive a worker that has crashed, from 500 ms to one day. The default
-   * is 10,000. An event loop that is blocked for about half of it can lose them.
+   * is 10,000. Keep the synchronous steps of all partitions together below a tenth of it.
    */
   ttlMs?: number | undefined;
   /** Hands all partitions over. The call then rejects with the signal's reason. */
@@ -35,13 +47,15 @@ export interface OwnerOptions {
 }
 
 /** A partition that this worker owns, as its work sees it. The properties can be destructured. */
-export interface Partition {
+export interface Partition<State = unknown> {
   /** Its number, from 0. */
   readonly number: number;
   /** The name of its fence, which is `POOL/NUMBER`. */
   readonly name: string;
   /** The fencing token, which is higher for each owner. Send it with each write. */
   readonly token: bigint;
+  /** The result of {@link WorkerOptions.load}. It is undefined inside `load`, and without one. */
+  readonly state: State;
   /** Aborts when the partition must move, or is lost. A move waits until the work has returned. */
   readonly moving: AbortSignal;
   /** Aborts with a `LockLostError` when the partition is lost, or has been handed over. */
@@ -53,13 +67,19 @@ export interface Partition {
   readonly check: (ms?: number) => void;
 }
 
-/** Works on one partition until {@link Partition.moving} aborts. */
-export type PartitionWork = (partition: Partition) => unknown;
+/** Works on one partition until {@link Partition.moving} aborts. Blocks may outlast it. */
+export type PartitionWork<State = unknown> = (partition: Partition<State>) => unknown;
 
 /** Partitions that workers share, so that each key has one owner. `Locker.pool` returns it. */
-export interface Pool {
+export interface Pool<State = unknown> {
   readonly name: string;
   readonly partitions: number;
+  /**
+   * The cluster has accepted the start of this process's worker, so it can take over from another.
+   * It is false after a loss until the next start, and once the worker begins to leave. Use it for
+   * a readiness probe; it sends no request.
+   */
+  readonly started: boolean;
 
   /**
    * Joins the pool, which it creates if it is missing, and calls `work` for each partition that
@@ -67,27 +87,41 @@ export interface Pool {
    * returns early is not repeated. Both are warnings of the process.
    *
    * It waits out outages, and joins again after a loss, once all work has returned. After
-   * `Locker.close`, it hands all partitions over, and resolves. A pool has one `run` at a time.
+   * {@link Pool.leave} or `Locker.close`, it hands all partitions over, and resolves. A pool has
+   * one `run` at a time. All its functions see the `AsyncLocalStorage` values of this call.
    *
-   * @throws `LockLostError` after an eviction, or if work still runs 30 s after a loss.
+   * @throws `LockLostError` after an eviction.
+   * @throws `CoorddError` if work still runs 30 s after a loss.
    * @throws `MisconfiguredError` if the nodes refuse the first join or the renewals, or if the pool
    * was deleted or has another number of partitions.
    * @throws `LockerClosedError` if `Locker.close` was called before.
    */
-  run(options: WorkerOptions, work?: PartitionWork): Promise<void>;
+  run<S extends State = State>(options: WorkerOptions<S>, work?: PartitionWork<S>): Promise<void>;
+
+  /**
+   * Hands the partitions over, and ends {@link Pool.run}. The Locker and `owner` keep working, and
+   * a later `run` joins again.
+   *
+   * It resolves to true when the worker has left, or if there is none. It resolves to false after
+   * `timeoutMs`, which is 25,000 by default, and at once if a function or a block of this worker
+   * calls it. The hand-over then goes on.
+   */
+  leave(options?: { timeoutMs?: number | undefined }): Promise<boolean>;
 
   /**
    * Runs `work` if the worker of {@link Pool.run} owns the key, and returns its result. A move
-   * waits until the work has settled, and refuses further calls meanwhile.
+   * waits until the work has settled, and refuses further calls meanwhile. Calls for one key can
+   * run concurrently.
    *
-   * @throws `NotOwnerError` if the worker does not own the key, or is handing it over.
+   * @throws `NotOwnerError` if the worker does not own the key, is handing it over, or has not
+   * loaded its state within 5 s.
    * @throws `ParkedError` if an operator has parked the key's partition.
    * @throws `LockLostError` if the partition was lost before the work ended. An error of the work
    * has it as its property `lockLost`.
    */
   serve<T>(
     key: string | Uint8Array,
-    work: (partition: Partition) => T | PromiseLike<T>,
+    work: (partition: Partition<State>) => T | PromiseLike<T>,
   ): Promise<T>;
 
   /**

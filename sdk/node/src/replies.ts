@@ -78,27 +78,31 @@ export function describe(names: readonly string[]): string {
   return `the lock on "${names.slice(0, 3).join('", "')}"${more}`;
 }
 
+/** Returns a text of the JSON object at the end of an error, unless it is missing or empty. */
+export function detail({ text }: ReplyError, field: string): string | undefined {
+  // A name, before the object or inside it, may look like its start.
+  for (let end = text.length, start; end > 0; end = start - 1) {
+    if ((start = text.lastIndexOf(' {"', end)) < 0) break;
+    try {
+      const value = (JSON.parse(text.slice(start)) as Record<string, unknown>)[field];
+      return typeof value === "string" && value ? value : undefined;
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}
+
 export function busyError(
   names: readonly string[],
-  reply: string,
+  error: ReplyError,
   ownIds: ReadonlySet<string>,
 ): LockBusyError {
-  let state = "busy";
-  let holder: string | undefined;
-  try {
-    // The name and the owner come before the details, and may look like their start. In JSON, a
-    // quote inside a string is escaped, so the last match is the right one.
-    const json = reply.slice(reply.lastIndexOf(' {"name":'));
-    const details = JSON.parse(json) as Partial<Record<string, string>>;
-    holder = details.client || details.holder || undefined;
-    if (details.session && ownIds.has(details.session)) {
-      state = "held by another call of this Locker, and locks are not reentrant";
-    } else if (holder) {
-      state = `held by ${holder}`;
-    }
-    if (names.length > 1 && details.name) names = [details.name];
-  } catch {
-    // The lock is busy even if the details are missing.
+  const holder = detail(error, "client") ?? detail(error, "holder");
+  let state = holder ? `held by ${holder}` : "busy";
+  if (ownIds.has(detail(error, "session") ?? "")) {
+    state = "held by another call of this Locker, and locks are not reentrant";
   }
-  return new LockBusyError(`${describe(names)} is ${state}`, holder);
+  const name = names.length > 1 ? detail(error, "name") : undefined;
+  return new LockBusyError(`${describe(name ? [name] : names)} is ${state}`, holder);
 }

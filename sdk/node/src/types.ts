@@ -24,7 +24,8 @@ export interface LockerOptions {
   clientKey?: string | undefined;
   /**
    * Is called for each grant, refusal, loss and release, in their order. Its result is not awaited,
-   * and its failure is only a warning of the process. It must not block the event loop.
+   * and its failure is only a warning of the process. It must not block the event loop. It sees
+   * the `AsyncLocalStorage` values of the call that has asked for the lock.
    */
   onEvent?: ((event: LockEvent) => unknown) | undefined;
 }

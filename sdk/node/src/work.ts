@@ -2,6 +2,7 @@ import { Acquire } from "./acquire.js";
 import { inRange } from "./arguments.js";
 import type { Block } from "./block.js";
 import type { Claim } from "./claims.js";
+import { currentContext } from "./context.js";
 import type { Engine } from "./engine.js";
 import { withLoss } from "./errors.js";
 import type { Loop } from "./loop.js";
@@ -18,6 +19,7 @@ export async function withHold<T>(
 ): Promise<T> {
   const { signal, ttlMs } = claim;
   signal?.throwIfAborted();
+  if (engine.events) claim.context = currentContext();
   const { loop } = engine;
   const granted = Promise.withResolvers<Block>();
   const acquire = new Acquire(engine, claim, granted);

@@ -1,143 +1,219 @@
+import { Assignment } from "./assignment.js";
 import type { Call } from "./call.js";
+import { callInWorker, currentContext } from "./context.js";
 import type { Engine } from "./engine.js";
-import { type CoorddError, LockLostError } from "./errors.js";
+import { CoorddError, LockLostError, MisconfiguredError } from "./errors.js";
 import { Health } from "./health.js";
-import type { Timer } from "./loop.js";
-import { deletedError, Membership, type MembershipHost } from "./membership.js";
-import type { PartitionWork } from "./pool-types.js";
-import type { Request } from "./queues.js";
+import { Timer } from "./loop.js";
+import type { PartitionFunctions, PartitionUser } from "./partition.js";
+import type { Subscriber } from "./pipeline.js";
 import { release } from "./release.js";
 import {
   asError,
+  detail,
   integer,
   isNodeError,
   LIMIT_CODES,
+  list,
   otherCount,
   refusal,
   text,
 } from "./replies.js";
 import type { Command, Reply, ReplyError } from "./resp.js";
 import { type Owner, Session } from "./session.js";
-import { pauseAfter } from "./time.js";
-import { warn } from "./warn.js";
+import { now, pauseAfter } from "./time.js";
+import { Waiters } from "./waiters.js";
+import { inform, warn } from "./warn.js";
 
+/** After this much silence the worker reads its assignment, which finds a node that has stopped. */
+const SILENCE_MS = 5000;
 /** Work that outlasts its membership by this time fails the worker. */
 const STUCK_MS = 30_000;
-const CLOSE_MS = 2000;
 /** After this long without a join, the worker says why. */
 const SLOW_JOIN_MS = 10_000;
 
+export const ONE_PROCESS =
+  "a worker is one process with its own ID and address, also under a server that forks or reloads";
+const BUSY_PARTITIONS =
+  "busy partitions can cause this, because the steps of all of them share the event loop; " +
+  "use shorter steps, fewer partitions or a longer ttlMs";
+
+enum State {
+  /** It waits for a session, or pauses before it asks for one. */
+  Opening,
+  Creating,
+  Joining,
+  Member,
+  /** The membership has ended, and its work has not. */
+  Stopping,
+  Closing,
+  Ended,
+}
+
 /** The checked arguments of `Pool.run`. */
-export interface WorkerSettings {
+export interface WorkerSettings extends PartitionFunctions {
   pool: string;
   partitions: number;
   id: string;
   address: string;
   ttlMs: number;
   healthy: (() => unknown) | undefined;
-  work: PartitionWork | undefined;
 }
 
-/** One call of `Pool.run`. It joins the pool with one session after another, until it leaves. */
-export class Worker implements Call, Owner, Request, MembershipHost {
+/** What a worker knows about one join. */
+interface Membership {
+  readonly assignment: Assignment;
+  /** When it may report its start. */
+  readonly startAt: number;
+  start: "due" | "reported" | "answered";
+  report: { number: number; text: string; isAnswered: boolean };
+  isWaitingForShare: boolean;
+}
+
+/** One call of `Pool.run`, with one membership after another. */
+export class Worker implements Call, Owner, Subscriber, PartitionUser {
   readonly needsRenewals = true;
   readonly keepsProcessAlive = true;
   readonly queue = "pools";
-  readonly pool: string;
-  readonly id: string;
+  readonly context = currentContext();
   readonly subject: string;
-  readonly work: PartitionWork | undefined;
+  /** It will not join again. */
   isLeaving = false;
-  hasSynced = false;
-  /** It stays until all its work has returned. */
-  membership: Membership | undefined;
+  #state = State.Opening;
   #session: Session | undefined;
-  /** POOL.JOIN or POOL.CREATE, until it is answered. */
+  /** The latest one, which may have ended. */
+  #membership: Membership | undefined;
+  /** The command whose reply is expected. */
   #command: Command | undefined;
-  #requests = 0;
-  #failures = 0;
-  #lastRefusal = "";
+  #deletions = "0";
+  #joins = 0;
   /** It is empty before the first join. */
   #incarnation = "";
+  /** It has had an assignment, so its settings were right, and a refusal may be temporary. */
+  #hasSynced = false;
+  #failures = 0;
+  #lastRefusal = "";
+  #refusedRenewal: ReplyError | undefined;
   #error: CoorddError | undefined;
-  #timer: Timer | undefined;
-  #slowJoin: Timer | undefined;
-  #onEnded: (() => void) | undefined;
+  #hasSettled = false;
+  readonly #timer: Timer;
+  readonly #slowJoin: Timer;
   readonly #health: Health;
+  readonly #settled: Waiters;
 
-  /** The first call of `settle` has the result. */
+  /** `settle` is called once, with the result of `run`. */
   constructor(
     private readonly engine: Engine,
-    private readonly settings: WorkerSettings,
+    readonly settings: WorkerSettings,
     private readonly settle: (error?: CoorddError) => void,
   ) {
-    [this.pool, this.id, this.work] = [settings.pool, settings.id, settings.work];
-    this.subject = `worker "${this.id}" of pool "${this.pool}"`;
-    const report = () => this.membership?.report();
-    this.#health = new Health(engine.loop, this.subject, settings.healthy, report);
+    const { id, pool, healthy } = settings;
+    this.subject = `worker "${id}" of pool "${pool}"`;
+    const check = healthy && (() => callInWorker(this, healthy));
+    this.#health = new Health(engine.loop, this.subject, check, () => this.#sync());
+    this.#settled = new Waiters(engine);
+    this.#timer = new Timer(engine.loop, () => this.#onTimer());
+    this.#slowJoin = engine.loop.after(SLOW_JOIN_MS, () => {
+      if (engine.opens.problem) warn(`${this.subject} cannot join yet: ${engine.opens.problem}`);
+    });
     engine.add(this);
-    this.#open();
+    this.#onTimer();
   }
 
-  get problem(): string | undefined {
-    return this.#health.problem;
+  get assignment(): Assignment | undefined {
+    return this.#membership?.assignment;
   }
 
-  /** Hands all partitions over, and then ends the call. */
+  get hasStarted(): boolean {
+    if (this.#state !== State.Member || this.isLeaving) return false;
+    return this.#membership?.start === "answered" && !this.#session?.isLost();
+  }
+
+  /** All work has returned, so the pool may have another worker. */
+  get hasEnded(): boolean {
+    return this.#state === State.Ended;
+  }
+
+  /** Begins to hand all partitions over. */
   leave(): void {
     if (this.isLeaving) return;
+    inform(`${this.subject} is leaving`);
     this.isLeaving = true;
-    if (this.membership) this.membership.report();
+    if (this.#state === State.Member) this.#sync();
     else this.#end();
   }
 
+  /** Waits for up to `ms` until `run` has its result, and returns {@link hasEnded}. */
+  async waitForEnd(ms: number): Promise<boolean> {
+    if (!this.#hasSettled) await this.#settled.wait(ms);
+    return this.hasEnded;
+  }
+
   onLockerClosed(): void {
-    const { engine } = this;
-    const handOver: Call = { delaysClose: true };
-    const timer = engine.loop.after(CLOSE_MS, () => engine.remove(handOver));
-    engine.add(handOver);
-    this.#onEnded = () => (timer.stop(), engine.remove(handOver));
     this.leave();
   }
 
   /** A worker that has served waits for a repair instead, as it does in an outage. */
   fail(error: CoorddError): void {
-    if (!this.hasSynced) this.#giveUp(error);
+    if (!this.#hasSynced) this.#end(error);
   }
 
   onOpened(): void {
-    this.#join();
+    this.#ask(State.Joining);
   }
 
   onOpenRefused(error?: ReplyError): void {
     this.#session = undefined;
-    if (error && this.#isFinal(error)) return this.#refuse(error);
-    this.#retry(error?.text, () => this.#open());
+    if (error) this.#onRefused(error);
+    else this.#pause();
+  }
+
+  onRenewed(): void {
+    this.#refusedRenewal = undefined;
   }
 
   onRenewalRefused(error: ReplyError): void {
-    if (error.code === "NOPERM") this.#refuse(error);
+    if (error.code !== "NOPERM") return;
+    this.#refusedRenewal = error;
+    this.fail(this.#refusal(error));
   }
 
-  /** The session has ended before the join. */
   onLost(): void {
-    this.#session?.close();
-    [this.#session, this.#command] = [undefined, undefined];
-    this.#retry(undefined, () => this.#open());
+    if (this.#state >= State.Stopping) return;
+    const { loss, deadline } = this.#session!;
+    if (this.#state === State.Member) {
+      const isLate = now() >= deadline && !this.#refusedRenewal;
+      const advice = isLate ? `; ${BUSY_PARTITIONS}` : "";
+      warn(`${this.subject} has lost its partitions: ${loss}${advice}`);
+    }
+    // Without the permission to renew, each further membership would be lost too.
+    if (this.#refusedRenewal) this.#end(this.#refusal(this.#refusedRenewal), loss);
+    else this.#stop(loss);
   }
 
-  command(): Command | undefined {
+  command(): Command {
+    const { pool, partitions, id } = this.settings;
+    const member = [pool, id, "SESSION", this.#session!.id, this.#session!.secret];
+    if (this.#state === State.Creating) {
+      this.#command = ["POOL.CREATE", pool, "PARTITIONS", partitions, "DELETIONS", this.#deletions];
+    } else if (this.#state === State.Joining) {
+      this.#command = ["POOL.JOIN", ...member, ...this.#joinOptions()];
+    } else {
+      this.#command = ["POOL.SYNC", ...member, "BASIC", ...this.#report(this.#membership!)];
+    }
     return this.#command;
   }
 
   handle(command: Command, reply: Reply): boolean {
     if (command !== this.#command) return true; // the state has changed meanwhile
     if (isNodeError(reply)) return false;
-    this.#command = undefined;
+    // The cluster has stored this reply, and would give it again for the same request number.
+    if (this.#state === State.Joining) this.#joins++;
     const incarnation = text(reply, "incarnation");
-    if (!incarnation) this.#onRefused(asError(reply));
-    else if (command[0] === "POOL.CREATE") this.#join();
-    else this.#onJoined(incarnation, reply);
+    if (this.#state === State.Member && list(reply, "owned")) this.#onSynced(reply);
+    else if (this.#state === State.Joining && incarnation) this.#onJoined(incarnation, reply);
+    else if (this.#state === State.Creating && incarnation) this.#ask(State.Joining);
+    else this.#onError(asError(reply));
     return true;
   }
 
@@ -145,111 +221,220 @@ export class Worker implements Call, Owner, Request, MembershipHost {
     if (command === this.#command) this.engine.opens.submit(this);
   }
 
-  onMembershipEnded(error: CoorddError | undefined): void {
-    this.#error = error;
-    this.#timer = this.engine.loop.after(STUCK_MS, () => {
-      const message = `the work of ${this.subject} still runs ${STUCK_MS} ms after its loss`;
-      [this.#error, this.isLeaving] = [new LockLostError(`${message}; end the process`), true];
-      this.#finish();
-    });
+  onPush(): void {
+    this.#sync();
   }
 
-  onWorkReturned(): void {
-    this.membership = undefined;
-    if (this.isLeaving || this.#error) this.#end();
-    else this.onLost();
+  resubscribe(): void {
+    this.#sync();
   }
 
-  #open(): void {
-    this.#session = new Session(this.engine, this, this.settings.ttlMs);
-    this.#slowJoin ??= this.engine.loop.after(SLOW_JOIN_MS, () => {
-      const { problem } = this.engine.opens;
-      if (problem) warn(`${this.subject} cannot join yet: ${problem}`);
-    });
+  #joinOptions(): (string | number)[] {
+    const [{ address }, former] = [this.settings, this.assignment?.session];
+    return [
+      ...(address ? ["ADDRESS", address] : []),
+      // All work of the former membership has ended, but its session may still be open.
+      ...(former ? ["TAKEOVER", former.id, former.secret] : []),
+      ...["STARTING", "REQUEST", this.#joins + 1],
+      ...(this.#joins > 0 ? ["LOW", this.#joins] : []),
+    ];
   }
 
-  #send(command: Command): void {
-    this.#command = command;
-    this.engine.opens.submit(this);
-  }
-
-  /** Each attempt has a new request number, so that a late copy of a refused one does nothing. */
-  #join(): void {
-    const [{ id, secret }, { address }] = [this.#session!, this.settings];
-    const options = [...(address ? ["ADDRESS", address] : []), "STARTING"];
-    const low = this.#requests > 0 ? ["LOW", this.#requests] : [];
-    const request = ["REQUEST", ++this.#requests, ...low];
-    this.#send(["POOL.JOIN", this.pool, this.id, "SESSION", id, secret, ...options, ...request]);
-  }
-
-  #create(deletions: string): void {
-    const { partitions } = this.settings;
-    this.#send(["POOL.CREATE", this.pool, "PARTITIONS", partitions, "DELETIONS", deletions]);
+  /** Returns the worker's state, unless the cluster has it. */
+  #report(membership: Membership): (string | number)[] {
+    const { problem } = this.#health;
+    if (membership.start === "due" && problem === "" && now() >= membership.startAt) {
+      membership.start = "reported";
+    }
+    const words = [
+      ...(membership.start === "due" ? [] : ["STARTED"]),
+      ...(this.isLeaving ? ["LEAVING"] : []),
+      ...(problem ? ["UNHEALTHY", problem] : []),
+      ...membership.assignment.report(),
+    ];
+    const text = words.join(" ");
+    if (text !== membership.report.text) {
+      membership.report = { number: membership.report.number + 1, text, isAnswered: false };
+    }
+    return membership.report.isAnswered ? [] : ["REPORT", membership.report.number, ...words];
   }
 
   #onJoined(incarnation: string, reply: Reply): void {
-    const isOther = (this.#incarnation ||= incarnation) !== incarnation;
-    const mismatch = otherCount(this.pool, this.settings.partitions, reply);
-    if (isOther || mismatch) return this.#giveUp(mismatch ?? deletedError(this.pool));
-    this.#slowJoin?.stop();
-    [this.#failures, this.#lastRefusal, this.#slowJoin] = [0, "", undefined];
-    const startMs = Number(integer(reply, "start_ms") ?? 0);
-    this.membership = new Membership(this.engine, this, this.#session!, startMs);
+    const { pool, partitions } = this.settings;
+    if ((this.#incarnation ||= incarnation) !== incarnation) return this.#end(this.#deleted());
+    const mismatch = otherCount(pool, partitions, reply);
+    if (mismatch) return this.#end(mismatch);
+    inform(`${this.subject} has joined`);
+    const session = this.#session!;
+    this.#membership = {
+      assignment: new Assignment(this.engine, this, session, () => this.#onWorkChanged()),
+      startAt: now() + Number(integer(reply, "start_ms") ?? 0),
+      start: "due",
+      report: { number: 0, text: "", isAnswered: true },
+      isWaitingForShare: false,
+    };
+    this.#slowJoin.set(Infinity);
+    this.#ask(State.Member);
+    this.engine.opens.follow(`sync ${pool}`, this);
+    session.beginWork();
   }
 
-  #onRefused(error: ReplyError): void {
-    const { code, text } = error;
-    const deletions = code === "CONFLICT" ? /"current":"(\d+)"/.exec(text)?.[1] : undefined;
-    if (code === "NOPOOL" && this.#incarnation) this.#giveUp(deletedError(this.pool));
-    else if (code === "NOPOOL") this.#create("0");
-    else if (deletions) this.#create(deletions);
-    else if (code === "POOLEXISTS") this.#join();
-    else if (code === "NOSESSION") this.#session?.lose(text);
-    else if (code === "CANCELLED") this.#retry(undefined, () => this.#join());
-    else if (this.#isFinal(error)) this.#refuse(error);
-    else this.#retry(text, () => this.#join());
+  #onSynced(reply: Reply): void {
+    const membership = this.#membership!;
+    [this.#hasSynced, this.#failures, this.#lastRefusal] = [true, 0, ""];
+    membership.report.isAnswered = true;
+    if (membership.start === "reported") membership.start = "answered";
+    const state = text(reply, "state");
+    if (state === "left") return this.#end(this.#evicted());
+    if (state === "leaving") {
+      this.#error ??= this.#evicted();
+      this.isLeaving = true;
+      // With a warm-up, each partition is served until its next owner is ready.
+      if (integer(reply, "warmup_ms") === 0) membership.assignment.moveAllSoon();
+    }
+    const waitMs = integer(reply, "wait_ms") ?? 0;
+    if (waitMs > 0 && !membership.isWaitingForShare) {
+      inform(`${this.subject} must wait ${waitMs} ms for its share, because others have failed`);
+    }
+    membership.isWaitingForShare = waitMs > 0;
+    const willStart = membership.start === "due" && this.#health.problem === "";
+    this.#timer.set(Math.min(now() + SILENCE_MS, willStart ? membership.startAt : Infinity));
+    membership.assignment.apply(reply);
   }
 
-  #isFinal({ code }: ReplyError): boolean {
-    return !this.hasSynced && code !== "WORKERBUSY" && !LIMIT_CODES.includes(code);
-  }
-
-  /** A member keeps its partitions until its deadline. */
-  #giveUp(error: CoorddError): void {
-    if (this.membership || this.isLeaving) return;
-    this.#error = error;
-    this.leave();
-  }
-
-  #refuse(error: ReplyError): void {
-    this.fail(refusal(`run ${this.subject}`, error));
+  #onError(error: ReplyError): void {
+    const { code } = error;
+    const deletions = code === "CONFLICT" ? detail(error, "current") : undefined;
+    if (code === "NOSESSION") {
+      this.#session?.lose("its session has ended");
+    } else if (code === "NOWORKER") {
+      this.#end(this.#evicted());
+    } else if (code === "NOPOOL" && this.#incarnation) {
+      // A pool can be deleted as soon as its last worker has left.
+      this.#end(this.isLeaving ? undefined : this.#deleted(), "its pool was deleted");
+    } else if (code === "NOPOOL" || (deletions && this.#state === State.Creating)) {
+      this.#deletions = deletions ?? this.#deletions;
+      this.#ask(State.Creating);
+    } else if (code === "POOLEXISTS" && this.#state === State.Creating) {
+      this.#ask(State.Joining); // the join compares the partitions
+    } else if (code === "CANCELLED") {
+      this.#pause();
+    } else {
+      this.#onRefused(error);
+    }
   }
 
   /** It warns once of each kind of refusal. */
-  #retry(refusal: string | undefined, retry: () => void): void {
-    const code = refusal?.split(" ", 1)[0] ?? this.#lastRefusal;
-    if (code !== this.#lastRefusal) warn(`${this.subject} cannot join yet: ${refusal}`);
+  #onRefused(error: ReplyError): void {
+    const { code } = error;
+    const isBusy = code === "WORKERBUSY";
+    if (!this.#hasSynced && !isBusy && !LIMIT_CODES.includes(code)) {
+      return this.#end(this.#refusal(error));
+    }
+    if (code !== this.#lastRefusal) {
+      // The node's text for an ID in use advises a takeover, which a program cannot ask for.
+      const inUse = `its ID is in use until that process leaves or its TTL ends; ${ONE_PROCESS}`;
+      const action = this.#state === State.Member ? "report" : "join";
+      warn(`${this.subject} cannot ${action} yet: ${isBusy ? inUse : error.text}`);
+    }
     this.#lastRefusal = code;
-    this.#timer?.stop();
-    this.#timer = this.engine.loop.after(pauseAfter(++this.#failures), retry);
+    this.#pause();
   }
 
-  /** No work may be running, because the close of the session frees the partitions. */
-  #end(): void {
+  #onWorkChanged(): void {
+    if (this.#state === State.Stopping && !this.assignment?.hasWork) this.#closeSession();
+    else this.#sync();
+  }
+
+  #onTimer(): void {
+    if (this.#state === State.Opening) {
+      this.#session = new Session(this.engine, this, this.settings.ttlMs);
+    } else if (this.#state === State.Stopping) {
+      const message = `the work of ${this.subject} still runs ${STUCK_MS} ms after its loss`;
+      [this.#error, this.isLeaving] = [new CoorddError(`${message}; end the process`), true];
+      this.#settleRun();
+    } else {
+      this.engine.opens.submit(this);
+    }
+  }
+
+  #sync(): void {
+    if (this.#state === State.Member) this.engine.opens.submit(this);
+  }
+
+  #pause(): void {
+    this.#timer.set(now() + pauseAfter(++this.#failures));
+  }
+
+  #ask(state: State): void {
+    this.#change(state);
+    this.engine.opens.submit(this);
+  }
+
+  /** Leaves the request and the timer of the former state. */
+  #change(state: State): void {
+    if (this.#state === State.Member) this.engine.opens.unfollow(`sync ${this.settings.pool}`);
+    [this.#state, this.#command] = [state, undefined];
+    this.#timer.set(Infinity);
+    this.engine.opens.withdraw(this);
+  }
+
+  /** Ends the worker without a hand-over. */
+  #end(error?: CoorddError, reason = "its worker is no member of the pool any more"): void {
+    this.isLeaving = true;
+    if (this.#state >= State.Stopping) return;
+    this.#error ??= error;
+    this.#stop(reason);
+  }
+
+  /** Ends the membership, or the attempt to join. */
+  #stop(reason: string): void {
+    this.#change(State.Stopping);
+    this.#timer.set(now() + STUCK_MS);
+    this.#session?.lose(reason);
+    this.assignment?.loseAll(reason);
+    this.#onWorkChanged();
+  }
+
+  /** The close frees the partitions, so it must follow the end of all work. */
+  #closeSession(): void {
     const session = this.#session;
-    [this.isLeaving, this.#session, this.#command] = [true, undefined, undefined];
-    this.#timer?.stop();
-    if (session?.id) return release(this.engine, session, () => this.#finish());
+    this.#session = undefined;
+    this.assignment?.partitions.clear(); // frees their states
+    this.#change(this.isLeaving ? State.Closing : State.Opening);
+    if (this.isLeaving && session?.id) return release(this.engine, session, () => this.#finish());
     session?.close();
-    this.#finish();
+    if (this.isLeaving) return this.#finish();
+    this.#slowJoin.set(now() + SLOW_JOIN_MS);
+    this.#pause();
   }
 
   #finish(): void {
+    this.#change(State.Ended);
+    inform(`${this.subject} has left`);
+    this.#settleRun();
+  }
+
+  #settleRun(): void {
+    if (this.#hasSettled) return;
+    this.#hasSettled = true;
     this.#health.stop();
-    this.#slowJoin?.stop();
-    this.engine.opens.withdraw(this);
+    this.#slowJoin.stop();
     this.engine.remove(this);
-    this.#onEnded?.();
     this.settle(this.#error);
+    this.#settled.wake();
+  }
+
+  #refusal(error: ReplyError): CoorddError {
+    return refusal(`run ${this.subject}`, error);
+  }
+
+  /** Returns nothing if the worker has asked to leave. */
+  #evicted(): CoorddError | undefined {
+    return this.isLeaving ? undefined : new LockLostError(`${this.subject} was evicted`);
+  }
+
+  #deleted(): CoorddError {
+    return new MisconfiguredError(`pool "${this.settings.pool}" was deleted`);
   }
 }

@@ -12,11 +12,15 @@ const program = ts.createProgram([entry], { strict: true, types: [] });
 const checker = program.getTypeChecker();
 const isOwn = (declaration) => !declaration.getSourceFile().fileName.includes("/node_modules/");
 
+/** Leaves out the type of a partition's state, which is an optional argument of these types. */
+const nameOf = (type) =>
+  checker.typeToString(type).replace(/\b(Pool|Partition|PartitionWork|WorkerOptions)<\w+>/g, "$1");
+
 function printSignatures(path, signatures) {
   for (const signature of signatures) {
-    console.log(`${path}() returns ${checker.typeToString(signature.getReturnType())}`);
+    console.log(`${path}() returns ${nameOf(signature.getReturnType())}`);
     signature.parameters.forEach((parameter, i) => {
-      const type = checker.typeToString(checker.getTypeOfSymbol(parameter));
+      const type = nameOf(checker.getTypeOfSymbol(parameter));
       const optional = checker.isOptionalParameter(parameter.valueDeclaration) ? "?" : "";
       console.log(`${path}(${i + 1}${optional}): ${type}`);
     });
@@ -30,7 +34,7 @@ function printMembers(path, type) {
     const memberType = checker.getTypeOfSymbol(member);
     const signatures = memberType.getCallSignatures();
     if (signatures.length > 0) printSignatures(name, signatures);
-    else console.log(`${name}: ${checker.typeToString(memberType)}`);
+    else console.log(`${name}: ${nameOf(memberType)}`);
   }
 }
 

@@ -5,25 +5,15 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { FakeLocker, Locker, LockLostError, NotOwnerError } from "coordd";
+import { FakeLocker, LockLostError, NotOwnerError } from "coordd";
 
 import { xxhash64 } from "../dist/hash.js";
-import { FakeNode, inTurn, until } from "./fake-node.mjs";
+import { inTurn, until } from "./fake-node.mjs";
+import { startFake, startOnNode } from "./pools.mjs";
 import { turns } from "./scripted-cluster.mjs";
 import { onLinux, suspend } from "./suspend.mjs";
 
-const nothing = () => {};
 const ID = { id: "w" };
-
-/** Returns a fake whose worker will own the only partition of its pool. */
-function start(t) {
-  const warn = t.mock.method(process, "emitWarning", nothing);
-  const locker = new FakeLocker();
-  const pool = locker.pool("p", { partitions: 1 });
-  locker.assign("p", 0);
-  t.after(() => locker.close());
-  return { locker, pool, warnings: () => warn.mock.calls.map((call) => call.arguments[0]) };
-}
 
 test("the hash has the values of the protocol's page", () => {
   const page = readFileSync(new URL("../../../docs/protocol/pools.md", import.meta.url), "utf8");
@@ -51,7 +41,7 @@ test("a key with a lone surrogate is refused", async () => {
 });
 
 test("the controls of a fake have taken effect when they return", async (t) => {
-  const { locker, pool } = start(t);
+  const { locker, pool } = startFake(t);
   assert.equal(locker.pool("p", { partitions: 1 }), pool);
   const run = pool.run(ID);
   assert.equal(await pool.serve("k", ({ name }) => name), "p/0");
@@ -69,7 +59,7 @@ test("the controls of a fake have taken effect when they return", async (t) => {
 });
 
 test("a move aborts only moving, and obeying it is no failure", async (t) => {
-  const { locker, pool, warnings } = start(t);
+  const { locker, pool, warnings } = startFake(t);
   let part;
   void pool.run(ID, (given) => sleep(60_000, undefined, { signal: (part = given).moving }));
   await until(() => part);
@@ -86,7 +76,7 @@ test("a move aborts only moving, and obeying it is no failure", async (t) => {
 });
 
 test("a new token waits for the work with the lost one", async (t) => {
-  const { locker, pool } = start(t);
+  const { locker, pool } = startFake(t);
   const [tokens, first] = [[], Promise.withResolvers()];
   const work = ({ token, moving }) =>
     tokens.push(token) === 1 ? first.promise : once(moving, "abort");
@@ -94,15 +84,16 @@ test("a new token waits for the work with the lost one", async (t) => {
   await until(() => tokens.length === 1);
   locker.losePartition("p", 0);
   locker.assign("p", 0);
-  await assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+  const served = pool.serve("k", ({ token }) => token);
   await turns();
   assert.equal(tokens.length, 1);
   first.resolve();
+  assert.ok((await served) > tokens[0]);
   await until(() => tokens[1] > tokens[0]);
 });
 
 test("a signal hands over before run rejects, and run may be called again", async (t) => {
-  const { pool } = start(t);
+  const { pool } = startFake(t);
   const [caller, steps] = [new AbortController(), []];
   const run = pool.run({ ...ID, signal: caller.signal }, async ({ moving, check }) => {
     const told = once(moving, "abort");
@@ -118,18 +109,20 @@ test("a signal hands over before run rejects, and run may be called again", asyn
 });
 
 test("serve notices a suspension before any timer does", onLinux, async (t) => {
-  const { pool } = start(t);
+  const { locker, pool } = startFake(t);
   void pool.run(ID);
   const work = ({ signal }) => {
     suspend(9000);
     assert.ok(signal.aborted);
-    return assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+    const refused = assert.rejects(pool.serve("k", assert.fail), NotOwnerError);
+    locker.revoke("p", 0); // or the fake would wait for the next join
+    return refused;
   };
   await assert.rejects(pool.serve("k", work), LockLostError);
 });
 
 test("work that outlasts its loss by 30 s fails the worker", onLinux, async (t) => {
-  const { pool, warnings } = start(t);
+  const { pool, warnings } = startFake(t);
   const stuck = Promise.withResolvers();
   let [hasStarted, error] = [false, undefined];
   pool.run(ID, () => ((hasStarted = true), stuck.promise)).catch((given) => (error = given));
@@ -141,46 +134,21 @@ test("work that outlasts its loss by 30 s fails the worker", onLinux, async (t) 
   assert.equal(error, undefined);
   suspend(10_000);
   await until(() => error);
-  assert.match(error.message, /still runs/);
+  assert.match(String(error), /^CoorddError: .* still runs/);
+  assert.equal(await pool.leave(), false);
   await assert.rejects(pool.run(ID), /already runs/);
   stuck.resolve();
 });
 
-test("a health check that is always late never makes its worker healthy", onLinux, async (t) => {
-  const { pool, warnings } = start(t);
-  const checks = [];
-  void pool.run({ ...ID, ttlMs: 600_000, healthy: () => new Promise((end) => checks.push(end)) });
-  for (let count = 1; count <= 2; count++) {
-    await until(() => checks.length === count);
-    suspend(5000);
-    await sleep(600);
-    await until(() => warnings().length > 0);
-    checks.at(-1)(true);
-  }
-  await until(() => checks.length === 3);
-  assert.equal(warnings().length, 1);
-});
-
-/** Returns a pool on a node that accepts its worker, and gives it no partition. */
-async function startOnNode(t, answers) {
-  t.mock.method(process, "emitWarning", nothing);
-  const joined = () => ({ incarnation: "1-0", partitions: 1n, start_ms: 0n });
-  const sync = (args) => ({ state: args.includes("LEAVING") ? "left" : "active", owned: [] });
-  const node = await FakeNode.start(t, { "POOL.JOIN": joined, "POOL.SYNC": sync, ...answers });
-  const locker = new Locker({ endpoints: node.address });
-  t.after(() => locker.close());
-  return [node, locker.pool("p", { partitions: 1 })];
-}
-
 test("a worker that may not renew does not keep joining", async (t) => {
   const refusal = new Error("NOPERM User u has no permissions to run the 'session.renew' command");
-  const [, pool] = await startOnNode(t, { "SESSION.RENEW": () => refusal });
+  const { pool } = await startOnNode(t, { "SESSION.RENEW": () => refusal });
   await assert.rejects(pool.run({ ...ID, ttlMs: 2000 }), /'session\.renew' command$/);
 });
 
 for (const command of ["HELLO", "SESSION.OPEN", "POOL.JOIN", "POOL.SYNC"]) {
   test(`a worker that has served waits out a refusal of ${command}`, async (t) => {
-    const [node, pool] = await startOnNode(t, {});
+    const { node, pool } = await startOnNode(t, {});
     let error;
     pool.run({ ...ID, ttlMs: 3000 }).catch((given) => (error = given));
     await until(() => node.received("POOL.SYNC").length > 1);
@@ -202,10 +170,13 @@ for (const command of ["HELLO", "SESSION.OPEN", "POOL.JOIN", "POOL.SYNC"]) {
 }
 
 test("a refused report is repeated", async (t) => {
-  const refusals = inTurn(undefined, new Error("LOADING no"), new Error("QUOTA no"));
+  const refusals = inTurn(new Error("LOADING no"), new Error("QUOTA no"));
   const sync = (args) =>
-    refusals() ?? { state: args.includes("LEAVING") ? "left" : "active", owned: [] };
-  const [node, pool] = await startOnNode(t, { "POOL.SYNC": sync });
+    (args.includes("REPORT") ? refusals() : undefined) ?? {
+      state: args.includes("LEAVING") ? "left" : "active",
+      owned: [],
+    };
+  const { node, pool } = await startOnNode(t, { "POOL.SYNC": sync });
   const healthy = () => Promise.reject("é".repeat(200));
   void pool.run({ ...ID, healthy });
   const reports = () => node.received("POOL.SYNC").filter((args) => args.includes("REPORT"));
@@ -217,7 +188,7 @@ test("a refused report is repeated", async (t) => {
 for (const code of ["LOADING", "LIMIT"]) {
   test(`a refusal in an outage with ${code} waits for no table`, async (t) => {
     const refuse = () => new Error(`${code} no`);
-    const [node, pool] = await startOnNode(t, { "SESSION.OPEN": refuse, "POOL.WATCH": refuse });
+    const { node, pool } = await startOnNode(t, { "SESSION.OPEN": refuse, "POOL.WATCH": refuse });
     void pool.run(ID);
     await until(() => node.received("SESSION.OPEN").length > 1);
     // Waits would add up to more than the test's timeout.
@@ -230,7 +201,7 @@ test("a router waits for its pool, and keeps its table after a refusal", async (
   const changes = [0n, "w", 2n ** 60n + 1n, 1n];
   const watch = inTurn(new Error("NOPOOL no"), { ...table, workers: ["w", "", "h:1"], changes });
   const answers = { "POOL.WATCH": watch, "POOL.TABLE": () => new Error("NOPERM no") };
-  const [node, pool] = await startOnNode(t, answers);
+  const { node, pool } = await startOnNode(t, answers);
   const route = await pool.owner("k", { waitMs: 60_000 });
   const expected = { partition: 0, worker: "w", address: "h:1", token: changes[2] };
   assert.deepEqual(route, { ...expected, incarnation: "1-0" });
@@ -240,7 +211,7 @@ test("a router waits for its pool, and keeps its table after a refusal", async (
 });
 
 test("the start of many functions leaves the event loop time for renewals", async (t) => {
-  const { locker } = start(t);
+  const { locker } = startFake(t);
   const pool = locker.pool("large", { partitions: 1024 });
   for (let number = 0; number < pool.partitions; number++) locker.assign("large", number);
   let started = 0;

@@ -124,14 +124,14 @@ var mistakes = []mistake{
 		"node", "TestBehaviour/once", `once gave "already-done", and did not run its work`,
 	},
 	{
-		"node lets a worker outlast its deadline", "node/src/membership.ts",
+		"node lets a worker outlast its deadline", "node/src/worker.ts",
 		"session.beginWork();", "session.beginWork(); session.deadline += 5000;",
 		"node", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", "after the deadline",
 	},
 	{
-		"node releases a partition before its work has stopped", "node/src/membership.ts",
-		"this.partitions.get(number)!.stop();",
-		"{ const p = this.partitions.get(number)!; p.stop(); p.hasStopped = true; this.report(); }",
+		"node releases a partition before its work has stopped", "node/src/assignment.ts",
+		"partition.stop();",
+		"partition.stop(); partition.hasStopped = true; this.onPartitionChanged(partition);",
 		"node", "TestPartitionIsReleasedAfterItsFunction", "the function was told to stop with lost=1",
 	},
 	{
