@@ -5,12 +5,12 @@ import gc
 import pickle
 import threading
 import weakref
-from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
-from conftest import FakeNode, Suspend, encode, eventually, run, stalled
+from conftest import FakeNode, Suspend, eventually, run, stalled
+from workers import JOINED, PROGRAM, assignment, running, serves
 
 import coordd.asyncio
 from coordd import (
@@ -25,35 +25,6 @@ from coordd import (
 )
 from coordd._hash import xxhash64
 from coordd.testing import AsyncFakeLocker, FakeLocker
-
-JOINED = encode({"incarnation": "1-0", "partitions": 1, "start_ms": 0})
-
-
-def assignment(*owned: int, state: str = "active") -> bytes:
-    return encode({"state": state, "owned": list(owned), "draining": []})
-
-
-def serves(pool: Pool) -> bool:
-    with suppress(NotOwner), pool.serve("k"):
-        return True
-    return False
-
-
-@contextmanager
-def running(
-    locker: Locker, work: Callable[[Partition], object] | None = None, **options: object
-) -> Iterator[tuple[Pool, Future[None]]]:
-    """Runs a pool with one partition, which a fake assigns."""
-    pool = locker.pool("p", partitions=1)
-    with ThreadPoolExecutor() as threads:
-        try:
-            call = threads.submit(pool.run, work, id="w", **options)
-            if isinstance(locker, FakeLocker):
-                locker.assign(pool, 0)
-                eventually(lambda: serves(pool))
-            yield pool, call
-        finally:
-            locker.close()
 
 
 @pytest.mark.parametrize(
@@ -125,7 +96,7 @@ def test_new_token_waits_for_the_work_of_the_lost_one() -> None:
         locker.lose_partition(pool, 0)
         locker.assign(pool, 0)
         assert pool.owner("k").token > tokens[0]
-        assert not serves(pool)
+        assert pool._grant(0).token == tokens[0]
         may_return.set()
         eventually(lambda: tokens[1:] == [pool.owner("k").token])
 
@@ -183,7 +154,7 @@ def test_work_that_outlasts_its_loss_ends_run(suspend: Suspend) -> None:
     with running(locker, lambda _: (entered.set(), may_return.wait(60))) as (pool, call):
         assert entered.wait(20)
         suspend(10)
-        eventually(lambda: locker._runtime().workers["p"].membership._is_ending)
+        eventually(lambda: locker._runtime().workers["p"].grants()[0].loss)
         suspend(25)
         with pytest.raises(TimeoutError):
             call.result(0.7)
@@ -195,7 +166,7 @@ def test_work_that_outlasts_its_loss_ends_run(suspend: Suspend) -> None:
         may_return.set()
 
 
-def test_health_is_reported_once(node: FakeNode, suspend: Suspend) -> None:
+def test_health_is_reported_once(node: FakeNode) -> None:
     def healthy() -> None:
         raise OSError("é" * 500)
 
@@ -204,22 +175,27 @@ def test_health_is_reported_once(node: FakeNode, suspend: Suspend) -> None:
 
     node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment()]}
     locker = Locker(node.address)
-    with running(locker, healthy=healthy, ttl=1000):
+    with running(locker, healthy=healthy) as (pool, _):
         eventually(reports)
         assert reports()[0] == ["REPORT", "1", "UNHEALTHY", "OSError: " + "é" * 123]
         count = len(node.received("POOL.SYNC"))
-        eventually(lambda: (suspend(0.05), len(node.received("POOL.SYNC")) > count)[1])
+        pool._worker().report()
+        eventually(lambda: len(node.received("POOL.SYNC")) > count)
         assert len(reports()) == 1
         node.script["POOL.SYNC"] = [b"-NOWORKER gone\r\n"]
 
 
-def test_later_refusal_ends_no_work(node: FakeNode) -> None:
+def test_later_refusal_ends_no_work_and_no_leave(node: FakeNode) -> None:
     node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment(0, 7), b"-NOPERM no\r\n"]}
     with running(Locker(node.address)) as (pool, call):
         eventually(lambda: node.received("POOL.SYNC"))
         node.disconnect()
         eventually(lambda: len(node.received("POOL.SYNC")) > 3)
         assert serves(pool)
+        assert not pool.leave(0)
+        eventually(lambda: sum("LEAVING" in sync for sync in node.received("POOL.SYNC")) > 1)
+        assert serves(pool)
+        node.script["POOL.SYNC"] = [assignment(state="left")]
     assert call.result() is None
     assert not node.sessions
 
@@ -263,14 +239,6 @@ def test_pool_can_be_pickled() -> None:
     locker = FakeLocker()
     with running(locker) as (pool, _):
         assert not serves(pickle.loads(pickle.dumps(pool)))
-
-
-PROGRAM = """
-import os, signal, time, coordd, coordd.testing
-locker = coordd.testing.FakeLocker()
-pool = locker.pool("p", partitions=1)
-locker.assign(pool, 0)
-"""
 
 
 @pytest.mark.parametrize(
@@ -372,7 +340,6 @@ def test_loss_cancels_a_block_and_raises() -> None:
         locker = AsyncFakeLocker()
         pool = locker.pool("p", partitions=1)
         call = asyncio.create_task(pool.run(id="w"))
-        await asyncio.sleep(0)
         locker.assign(pool, 0)
         with pytest.raises(LockLost):
             async with pool.serve("k"):

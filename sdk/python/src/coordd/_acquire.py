@@ -3,6 +3,7 @@
 import enum
 import math
 from collections.abc import Callable
+from contextvars import copy_context
 
 from . import _time
 from ._backlog import ACQUIRES
@@ -64,6 +65,8 @@ class Acquire(Call, Owner):
     def __init__(self, spares: Spares, claim: Claim, wake: Callable[[], None]) -> None:
         self._engine = engine = spares.engine
         self._spares, self.claim, self._wake = spares, claim, wake
+        if engine.events:
+            claim.context = copy_context()
         self.block: Block | None = None
         self._error: CoorddError | None = None
         self._state = State.OPENING
@@ -386,5 +389,6 @@ class Acquire(Call, Owner):
             self._submit()
 
     def _report(self, kind: Kind, error: CoorddError | None) -> None:
-        if self._engine.events:
-            self._engine.events.add(Event(kind, self.claim.names, _time.now() - self._began, error))
+        if self._engine.events and (context := self.claim.context) is not None:
+            event = Event(kind, self.claim.names, _time.now() - self._began, error)
+            self._engine.events.add(event, context)

@@ -153,8 +153,10 @@ class Block(Call, Owner):
         self._is_reported = True
         if loss := self.loss() if self._session.loss else None:
             self.engine.warn(str(loss))
-        if self.engine.events:
+        if self.engine.events and (context := self.claim.context) is not None:
             names, seconds = self.claim.names, _time.now() - self._began
-            self.engine.events.add(Event("lost" if loss else "released", names, seconds, loss))
+            self.engine.events.add(
+                Event("lost" if loss else "released", names, seconds, loss), context
+            )
         for wake in self.watchers.copy():
             wake()

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable
+from contextvars import Context
 from dataclasses import dataclass
 
 from ._resp import Command
@@ -24,6 +25,7 @@ class Claim:
     max_hold: float  # math.inf without a limit
     run: Command = ()  # the options that name the run of a job
     called_at: float | None = None  # when the call of a job with a period began
+    context: Context | None = None  # a copy of the caller's, if the Locker has a hook
 
     def __str__(self) -> str:
         first = ", ".join(map(repr, self.names[:3]))

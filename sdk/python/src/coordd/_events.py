@@ -6,6 +6,7 @@ import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from contextvars import Context
 from dataclasses import dataclass
 from typing import Literal
 
@@ -37,7 +38,7 @@ Hook = Callable[[Event], object]
 class Events:
     def __init__(self, hook: Hook, warn: Callable[[str], None]) -> None:
         self._hook, self._warn, self._process = hook, warn, _process.identity()
-        self._queue: queue.SimpleQueue[Event | None] = queue.SimpleQueue()
+        self._queue: queue.SimpleQueue[tuple[Event, Context] | None] = queue.SimpleQueue()
         self._added = self._handled = 0
         self._has_dropped = self._is_stopped = False
         self._no_thread = [True]  # pop is atomic, so there is at most one
@@ -47,15 +48,18 @@ class Events:
         with suppress(IndexError):
             self._no_thread.pop()
             try:
-                threading.Thread(target=self._run, name="coordd-hook", daemon=True).start()
+                threading.Thread(
+                    target=self._run, name="coordd-hook", daemon=True, context=Context()
+                ).start()
             except RuntimeError:
                 self._no_thread.append(True)
                 raise
 
-    def add(self, event: Event) -> None:
+    def add(self, event: Event, context: Context) -> None:
+        """The hook will run in this context, which no other thread may enter."""
         if self._queue.qsize() < MAX_QUEUED:
             self._added += 1
-            self._queue.put(event)
+            self._queue.put((event, context))
             if self._is_stopped:  # a closed Locker still reports its refusals
                 self._restart()
         elif not self._has_dropped:
@@ -77,12 +81,12 @@ class Events:
 
     def _run(self) -> None:
         while not (self._is_stopped and self._queue.empty()):
-            event = self._queue.get()
+            entry = self._queue.get()
             if _process.identity() != self._process:  # with gevent, it also runs after a fork
                 return
-            if event:
-                self._call_hook(event)
-            del event  # the traceback of its error would keep the Locker alive
+            if entry:
+                entry[1].run(self._call_hook, entry[0])
+            del entry  # it would keep the Locker and the caller's context alive
         self._no_thread.append(True)
         self._restart()
 

@@ -123,6 +123,10 @@ class FakeCluster:
     def pool(self, name: str) -> FakePool:
         return self._pools.setdefault(name, FakePool(name, self._partition_counts, self._ids))
 
+    def is_promised(self, pool: str, number: int) -> bool:
+        """Any thread may call it."""
+        return self.is_available and pool in self._pools and number in self._pools[pool].promised
+
     def set_available(self, is_available: bool) -> None:
         self.is_available = is_available
         self._grant_waiters(list(self._lines))

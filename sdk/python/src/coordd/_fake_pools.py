@@ -13,6 +13,7 @@ class FakePool:
         """counts has the numbers of partitions that Locker.pool has been given."""
         self._name, self._counts, self._tokens = name, counts, tokens
         self._assigned: set[int] = set()
+        self.promised: set[int] = set()  # the assigned ones, until the worker leaves
         self._owned: dict[int, int] = {}  # the tokens; a partition that is not assigned drains
         self._draining: set[int] = set()
         self._version = 1
@@ -25,12 +26,14 @@ class FakePool:
         if not 0 <= number < self._counts.get(self._name, 65_536) or number in self._assigned:
             raise ValueError(f"the partition {number} does not exist, or is assigned already")
         self._assigned.add(number)
+        self.promised.add(number)
         self._change()
 
     def revoke(self, number: int, *, is_lost: bool) -> None:
         if number not in self._assigned and not (is_lost and number in self._owned):
             raise ValueError(f"the partition {number} is not assigned")
         self._assigned.discard(number)
+        self.promised.discard(number)
         if is_lost:
             self._owned.pop(number, None)
         self._change()
@@ -43,7 +46,7 @@ class FakePool:
         match command:
             case ["POOL.JOIN", _, worker, _, session, _, *options]:
                 if self.session not in ("", session):
-                    return ReplyError("WORKERBUSY the former session has not ended")
+                    self.end_membership()  # only its own worker joins, after its former session
                 self.session, self._worker = session, worker
                 self._address = options[1] if options[0] == "ADDRESS" else ""
                 self._change()
@@ -62,7 +65,9 @@ class FakePool:
     def _take_report(self, words: list[Reply]) -> None:
         if "UNHEALTHY" in words:
             del words[words.index("UNHEALTHY") + 1]  # the reason may look like an option
-        self._is_leaving = "LEAVING" in words
+        if "LEAVING" in words:
+            self._is_leaving = True
+            self.promised.clear()
         pairs = words[words.index("RELEASED") + 2 :] if "RELEASED" in words else []
         for number, token in zip(pairs[::2], pairs[1::2], strict=True):
             if self._owned.get(number) == token:
@@ -72,7 +77,7 @@ class FakePool:
     def _assignment(self) -> Reply:
         state = "active" if not self._is_leaving else "leaving" if self._owned else "left"
         owned = [word for pair in self._owned.items() for word in pair]
-        return {"state": state, "owned": owned, "draining": [*self._draining]}
+        return {"state": state, "owned": owned, "draining": [*self._draining], "warmup_ms": 0}
 
     def _table(self) -> Reply:
         return {

@@ -9,12 +9,14 @@ from typing import Any, NamedTuple
 
 from . import _process, _time
 from ._acquire import Acquire
+from ._assignment import list_names
 from ._call import RELEASE_SECONDS
 from ._claim import Claim, check_name
 from ._dial import Dial
-from ._engine import Engine, can_sleep, is_engine_thread
+from ._engine import Engine, is_engine_thread
 from ._errors import Unavailable
-from ._events import Hook
+from ._events import Hook, log
+from ._hand_over import HAND_OVER_SECONDS, HandOver
 from ._link import Connector
 from ._nodes import Nodes
 from ._query import Query
@@ -23,8 +25,6 @@ from ._settings import Settings
 from ._sleeper import Sleeper, wait_for_engine
 from ._spares import Spares
 from ._worker import Worker
-
-CLOSE_POLL_SECONDS = 0.005
 
 _MAX_PARTITIONS = 65_536
 
@@ -68,8 +68,8 @@ class BaseLocker:
         when they change. Each file turns TLS on.
 
         on_event is called with an Event for each grant, refusal, loss and release, in order, on a
-        thread of its own. Its errors are logged. If it is 10,000 events behind, further ones are
-        dropped.
+        thread of its own, and in a copy of the context of the lock's caller. Its errors are logged.
+        If it is 10,000 events behind, further ones are dropped.
         """
         if on_event is not None and (
             not callable(on_event) or inspect.iscoroutinefunction(on_event)
@@ -90,6 +90,14 @@ class BaseLocker:
 
     def _sleeper(self) -> Sleeper:
         raise NotImplementedError
+
+    def _waiters(self) -> set[int]:
+        """Returns the current thread or task, and the tasks that wait for it."""
+        raise NotImplementedError
+
+    def _is_promised(self, pool: str, number: int) -> bool:
+        """Reports whether a fake is about to give this partition to the pool's worker."""
+        return False
 
     def _connector(self, engine: Engine) -> Connector:
         return partial(Dial, Nodes(engine, self._settings))
@@ -153,8 +161,26 @@ class BaseLocker:
         if not (runtime := self._started_runtime()):
             return lambda: True
         runtime.close()
-        until = _time.now() + RELEASE_SECONDS if can_sleep() else 0
-        return lambda: runtime.engine.has_closed() or _time.now() >= until
+        workers = [one for one in runtime.workers.copy().values() if not one.has_timed_out]
+        for worker in workers:
+            worker.leave()
+        hand_over = HandOver(workers, HAND_OVER_SECONDS, self._waiters())
+        until = _time.now() + RELEASE_SECONDS if hand_over.can_wait else 0
+
+        def has_closed() -> bool:
+            if not (runtime.engine.has_closed() or _time.now() >= until) or not hand_over.is_over():
+                return False
+            for worker in hand_over.late:
+                log.warning(
+                    "close has waited %.0f s for the worker %r of the pool %r, which still has %s",
+                    HAND_OVER_SECONDS,
+                    worker.options.id,
+                    worker.pool,
+                    list_names(worker.grants()) or "to hear from the cluster",
+                )
+            return True
+
+        return has_closed
 
 
 def _stop(

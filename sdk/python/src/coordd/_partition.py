@@ -1,6 +1,7 @@
 """A partition that a worker owns, and the functions and blocks that use it."""
 
 from collections.abc import Callable
+from typing import Any
 
 from . import _time
 from ._engine import Engine
@@ -33,13 +34,41 @@ class Grant:
         self.is_moving = False  # also after a loss
         self.loss = ""
         self.failing_until = 0.0  # its function counts as failing before this time
+        self.state: object = None
+        self.is_loaded = False
+        self.is_save_due = False  # the engine has asked for the save
+        self.is_saved = False  # the save has ended, or was cancelled
+        self._unclaimed_save = [True]  # pop is atomic
+
+    def set_state(self, state: object) -> None:
+        self.state = state
+        self.is_loaded = True
+        self._wake_users()
+
+    def claim_save(self) -> bool:
+        """Returns True only to its first caller."""
+        try:
+            return self._unclaimed_save.pop()
+        except IndexError:
+            return False
+
+    def end_save(self) -> None:
+        self.is_saved = True
+        self.notify_engine()
+
+    def notify_engine(self) -> None:
+        if not self.engine.is_inherited():
+            self.engine.loop.post(lambda: self.on_left(self))
 
     def stop(self, loss: str = "") -> None:
         """Refuses new users, and tells the present ones."""
         if not self.is_moving or (loss and not self.loss):
             self.loss, self.is_moving = loss, True
-            for use in self.users.copy():
-                use.wake()
+            self._wake_users()
+
+    def _wake_users(self) -> None:
+        for use in self.users.copy():
+            use.wake()
 
 
 class Use:
@@ -51,8 +80,9 @@ class Use:
         self.is_done = False  # a loss cancels no task, because that waits for it itself
         self.watchers: set[Callable[[], None]] = set()  # are woken at a move, a loss and the end
 
-    def begin(self) -> bool:
-        """Reports whether the work may run. end must follow in any case."""
+    def begin(self, runner: int) -> bool:
+        """Reports whether the work may run on this thread or task. end must follow in any case."""
+        self.runner = runner
         self.grant.users.add(self)
         return not self.is_over()
 
@@ -60,8 +90,8 @@ class Use:
         """It may be repeated, also in a finalizer."""
         grant, self.is_left = self.grant, True
         grant.users.discard(self)
-        if grant.is_moving and not grant.engine.is_inherited():
-            grant.engine.loop.post(lambda: grant.on_left(grant))
+        if grant.is_moving:
+            grant.notify_engine()
         if self.watchers:
             self.wake()
 
@@ -87,8 +117,16 @@ class Use:
             wake()
 
 
+class SaveUse(Use):
+    """The last use of a partition that must move."""
+
+    def begin(self, runner: int) -> bool:
+        super().begin(runner)
+        return self.loss() is None
+
+
 class Partition:
-    """A partition that this worker owns, during a function of Pool.run or a block of Pool.serve."""
+    """A partition that this worker owns, during a call by Pool.run or a block of Pool.serve."""
 
     def __init__(self, use: Use, statement: object) -> None:
         self._use = use
@@ -108,10 +146,15 @@ class Partition:
         """The fencing token. Send it with each write, so that a former owner is refused."""
         return self._use.token
 
+    @property
+    def state(self) -> Any:  # noqa: ANN401
+        """What load has returned for this token. It is None without a load, and during it."""
+        return self._use.grant.state
+
     def check(self, seconds: float = 0) -> None:
         """Raises LockLost unless the partition is safe for this many more seconds, as Held.check.
 
-        A partition that must move stays safe until its function and its blocks have ended.
+        A partition that must move stays safe until its function, blocks and save have ended.
         """
         check_margin(seconds)
         use = self._use

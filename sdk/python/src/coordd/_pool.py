@@ -1,26 +1,31 @@
 """What the pools for threads and for asyncio share."""
 
+import dataclasses
 from typing import NoReturn, Protocol
 
 from . import _time
 from ._call import ANSWER_SECONDS
+from ._caller import Caller
 from ._claim import check_name, check_seconds
 from ._errors import CoorddError, LockLost, Unavailable
+from ._hand_over import HandOver
 from ._hash import Key, partition_of
 from ._locker import Runtime
-from ._membership import Member
 from ._partition import Grant, Use
 from ._router import Router
-from ._run import Caller, Function, Run
-from ._sleeper import Condition
+from ._run import Run
+from ._sleeper import POLL_SECONDS, Condition
 from ._statement import Finalizer
 from ._table import NotOwner, Parked, Route, Table
-from ._worker import Worker
+from ._worker import ONE_PROCESS, Options, Worker
 
 _MAX_ID_BYTES, _MAX_ADDRESS_BYTES = 128, 256
+_LOAD_SECONDS = 5.0  # for which serve waits for load
 
 
 class Source(Caller, Protocol):
+    def _waiters(self) -> set[int]: ...
+    def _is_promised(self, pool: str, number: int) -> bool: ...
     def _runtime(self) -> Runtime: ...
     def _started_runtime(self) -> Runtime | None: ...
 
@@ -39,6 +44,16 @@ class BasePool:
     def partitions(self) -> int:
         return self._partitions
 
+    @property
+    def started(self) -> bool:
+        """Whether the cluster knows that the worker has started. Use it for a readiness probe.
+
+        It is False again after a loss until the next start, and from the call of leave or close on.
+        It sends no request.
+        """
+        worker = self._worker()
+        return worker is not None and worker.has_started()
+
     def partition(self, key: Key) -> int:
         """Returns the partition of a key, as all clients compute it. It sends no request.
 
@@ -46,25 +61,50 @@ class BasePool:
         """
         return partition_of(key, self._partitions)
 
-    async def _run(
-        self, work: Function | None, id: str, address: str, healthy: Function | None, ttl: float
-    ) -> None:
-        check_name(id, "id", _MAX_ID_BYTES)
-        if address != "":
-            check_name(address, "address", _MAX_ADDRESS_BYTES)
-        if not all(one is None or callable(one) for one in (work, healthy)):
-            raise TypeError("work and healthy must be functions")
-        ttl, illness = check_seconds("ttl", ttl), None if healthy else ""
-        member = Member(self._name, self._partitions, id, address, ttl, illness)
+    async def _run(self, options: Options) -> None:
+        check_name(options.id, "id", _MAX_ID_BYTES)
+        if options.address != "":
+            check_name(options.address, "address", _MAX_ADDRESS_BYTES)
+        functions = options.work, options.load, options.save, options.healthy
+        if not all(one is None or callable(one) for one in functions):
+            raise TypeError("work, load, save and healthy must be functions")
+        options = dataclasses.replace(options, ttl=check_seconds("ttl", options.ttl))
         runtime = self._locker._runtime()
-        worker = Worker(runtime.engine, member, runtime.workers, has_work=work is not None)
-        await Run(self._locker, worker, work, healthy).run()
+        worker = Worker(runtime.engine, self._name, self._partitions, options, runtime.workers)
+        await Run(self._locker, worker).run()
+
+    def _begin_leave(self, timeout: float) -> HandOver:
+        if not timeout >= 0:
+            raise ValueError("timeout must be 0 or more seconds, or math.inf")
+        if worker := self._worker():
+            worker.leave()
+        return HandOver([worker] if worker else [], timeout, self._locker._waiters())
+
+    def _worker(self) -> Worker | None:
+        runtime = self._locker._started_runtime()
+        return runtime.workers.get(self._name) if runtime else None
 
     def _grant(self, number: int) -> Grant | None:
         runtime = self._locker._started_runtime()
         worker = runtime.workers.get(self._name) if runtime else None
-        membership = worker.membership if worker else None
-        return membership.grants.get(number) if membership else None
+        assignment = worker.assignment if worker else None
+        return assignment.grants.get(number) if assignment else None
+
+    async def _await_load(self, number: int) -> Grant | None:
+        """Is the slow path of serve. Returns None if the block must not run."""
+        sleeper, until = self._locker._sleeper(), _time.now() + _LOAD_SECONDS
+        while not (grant := self._grant(number)) or grant.is_moving:
+            if not self._locker._is_promised(self._name, number) or _time.now() >= until:
+                return None
+            await sleeper.sleep(lambda: False, POLL_SECONDS)
+        use = Use(grant)
+        try:
+            use.watchers.add(sleeper.wake)
+            use.begin(self._locker._runner())
+            await sleeper.sleep(lambda: grant.is_loaded or use.is_over(), until - _time.now())
+        finally:
+            use.end()
+        return grant if grant.is_loaded else None
 
     async def _refuse(self, number: int) -> NoReturn:
         # A worker that is cut off refuses all keys, and must not delay the retries of its callers.
@@ -76,8 +116,23 @@ class BasePool:
             raise
         except CoorddError:
             route = None
+        reason = self._explain(number, route)
+        raise NotOwner(f"this worker does not serve {self._name}/{number}{reason}", route)
+
+    def _explain(self, number: int, route: Route | None) -> str:
+        if grant := self._grant(number):
+            is_loading = not (grant.is_loaded or grant.is_moving)
+            cause = "load has not succeeded yet" if is_loading else "it must move or is lost"
+            return f", because {cause}"
         owner = f"; the table names {route.worker!r}" if route and route.worker else ""
-        raise NotOwner(f"this worker does not serve {self._name}/{number}{owner}", route)
+        if not (worker := self._worker()):
+            return f", because no run is active in this process{owner}; {ONE_PROCESS}"
+        if route and route.worker == worker.options.id:
+            cause = "so the partition is moving, or another process uses that ID"
+            return f"{owner}, which is this worker's own ID, {cause}; {ONE_PROCESS}"
+        if route and route.address and route.address == worker.options.address:
+            return f"{owner}, which has this worker's own address; {ONE_PROCESS}"
+        return owner
 
     def _known_route(self, number: int, newer_than: Route | None, wait: float) -> Route | None:
         """Returns the result of owner, unless that has to wait."""
@@ -141,15 +196,15 @@ class Serving:
     def __init__(self) -> None:
         self._unused = [True]  # pop is atomic
 
-    def _begin(self, grant: Grant | None) -> bool:
+    def _begin(self, use: Use | None, runner: int) -> bool:
         """Reports whether the block may run."""
         if not (self._unused and self._unused.pop()):
             raise RuntimeError('call serve again for each "with" statement')
-        if not grant:
+        if not use:
             return False
-        self._use = use = Use(grant)
+        self._use = use
         self._finalizer = Finalizer(use)
-        if use.begin():
+        if use.begin(runner):
             return True
         self._end()
         return False

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Container
-from contextlib import suppress
 
 from ._errors import CoorddError, LockBusy, Misconfigured, ReplyError, Unavailable
 from ._resp import Push, Reply
@@ -17,6 +16,8 @@ JOB_GRANT: Form = {"began_ms": int}
 PLACE: Form = {"queued": int, "waiter": str}
 INFO: Form = {"state": str, "token": int, "holders": list}
 HOLDER: Form = {"client": str, "token": int, "meta": str}
+POOL: Form = {"incarnation": str, "partitions": int}
+ASSIGNMENT: Form = {"state": str, "owned": list, "draining": list}
 
 NODE_CODES = ("LOADING", "BUSY", "NOAUTH")  # another node or a new login may not give these
 LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
@@ -60,18 +61,25 @@ def other_count_error(pool: str, actual: int, given: int) -> Misconfigured:
     return Misconfigured(f"the pool {pool!r} has {actual} partitions in the cluster, not {given}")
 
 
+def split_details(error: str) -> tuple[str, dict[str, Reply]]:
+    """Returns the sentence of an error, and the fields of the JSON object that may follow it."""
+    # A name in the sentence may look like the start of the object, so the search is from the end.
+    # A match inside the object is the end of a string, and is no valid JSON.
+    start = len(error)
+    while (start := error.rfind(' {"', 0, start)) >= 0:
+        try:
+            return error[:start], json.loads(error[start:])
+        except ValueError, RecursionError:
+            continue
+    return error, {}
+
+
 def busy_error(names: str, reply: str, own_sessions: Container[str]) -> LockBusy:
-    # The name and the owner come before the details, and may look like their start. In JSON, a
-    # quote inside a string is escaped, so the last match is the right one.
-    start = reply.rfind(' {"name":')
-    details = {}
-    if start >= 0:
-        with suppress(ValueError, RecursionError):
-            details = json.loads(reply[start:])
-    name = repr(details["name"]) if details else names
+    sentence, details = split_details(reply)
+    name = repr(details["name"]) if "name" in details else names
     if holder := details.get("client") or details.get("holder"):
         if str(details.get("session")) in own_sessions:
             who = f"another call of this Locker, in {holder}; locks are not reentrant"
             return LockBusy(f"the lock {name} is held by {who}", holder)
         return LockBusy(f"the lock {name} is held by {holder}", holder)
-    return LockBusy(f"the lock {name} is taken: {reply[:start] if details else reply}")
+    return LockBusy(f"the lock {name} is taken: {sentence}")

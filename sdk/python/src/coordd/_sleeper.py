@@ -6,7 +6,9 @@ instead of suspending, so a thread runs those steps with complete, and needs no 
 
 import queue
 import threading
+import time
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from functools import partial
 from typing import Any, Protocol, cast
 
@@ -16,6 +18,7 @@ from ._errors import Unavailable
 
 # An engine that runs ends every call well within this time after its wait.
 STALL_SECONDS = 10.0
+POLL_SECONDS = 0.005
 
 type Condition = Callable[[], bool]
 
@@ -70,6 +73,14 @@ class ThreadSleeper:
             except queue.Empty:
                 pass
         return True
+
+
+def poll(condition: Condition) -> None:
+    """Blocks until the condition holds. A signal handler may call it."""
+    # gevent and eventlet run signal handlers in their hub, which refuses to sleep.
+    with suppress(AssertionError, RuntimeError):
+        while not condition():
+            time.sleep(POLL_SECONDS)
 
 
 def complete[T](steps: Coroutine[Any, Any, T]) -> T:

@@ -24,7 +24,7 @@ class Route:
 
 
 class NotOwner(CoorddError):
-    """This worker does not own the key, or is handing it over. The block was not entered."""
+    """The key's partition is elsewhere, must move or is not loaded. The block was not entered."""
 
     route: Route | None
     """The result of Pool.owner, which may still name this worker, or None if that has failed."""

@@ -7,15 +7,17 @@ from types import TracebackType
 from typing import Any
 
 from . import _partition
+from ._caller import Body
 from ._errors import LockLost
+from ._hand_over import HAND_OVER_SECONDS
 from ._hash import Key, partition_of
 from ._held import wait_until_over
-from ._partition import Grant
+from ._partition import Use
 from ._pool import BasePool, Serving
-from ._run import Body
 from ._statement import report
 from ._table import Route
-from ._tasks import TaskSleeper, Watcher
+from ._tasks import TaskSleeper, Watcher, poll
+from ._worker import Options
 
 
 class Partition(_partition.Partition):
@@ -26,18 +28,24 @@ class Partition(_partition.Partition):
     async def wait_moving(self, timeout: float | None = None) -> bool:  # type: ignore[override]
         """Returns True once the partition must move or is lost, or False at the timeout.
 
-        A loss cancels the task of the function or the block, unless it is waiting here.
+        It lets other tasks run, even with a timeout of 0. A loss cancels the task of the function
+        or the block, unless it is waiting here.
         """
         use, watcher = self._use, self._statement.watcher
         if not watcher.is_current():
-            return await wait_until_over(use, TaskSleeper(), timeout)
+            return await _wait_moving(use, timeout)
         use.is_done, is_over = True, False
         try:
-            is_over = await wait_until_over(use, TaskSleeper(), timeout)
+            is_over = await _wait_moving(use, timeout)
             return is_over
         finally:
             use.is_done = is_over and use.loss() is not None
             watcher.look()  # it has ignored what happened meanwhile
+
+
+async def _wait_moving(use: Use, timeout: float | None) -> bool:
+    await asyncio.sleep(0)
+    return await wait_until_over(use, TaskSleeper(), timeout)
 
 
 class Pool(BasePool):
@@ -49,15 +57,29 @@ class Pool(BasePool):
         *,
         id: str,
         address: str = "",
+        load: Callable[[Partition], Awaitable[object]] | None = None,
+        save: Callable[[Partition], Awaitable[object]] | None = None,
         healthy: Callable[[], object] | None = None,
         ttl: float = 10,
     ) -> None:
-        """Works in the pool until Locker.close, as coordd.Pool.run describes.
+        """Works in the pool until leave or Locker.close, as coordd.Pool.run describes.
 
         Each partition has a task, so their number is not limited. A loss cancels that task. healthy
-        may be async. If run is cancelled, it first hands all partitions over.
+        may be async, and is then cancelled after 5 s. If run is cancelled, it first hands all
+        partitions over.
         """
-        await self._run(work, id, address, healthy, ttl)
+        await self._run(Options(id, address, ttl, work, load, save, healthy))
+
+    async def leave(self, timeout: float = HAND_OVER_SECONDS) -> bool:
+        """Hands all partitions over, so that run returns, as coordd.Pool.leave describes.
+
+        It does not wait in a task that a function or a block of this pool awaits, as with gather.
+        """
+        if not self._worker():
+            await asyncio.sleep(0)  # a task that has just been created for run begins now
+        hand_over = self._begin_leave(timeout)
+        await poll(hand_over.is_over)
+        return hand_over.is_complete()
 
     def serve(self, key: Key) -> AbstractAsyncContextManager[Partition, None]:
         """Runs an "async with" block if this worker owns the key, as coordd.Pool.serve describes.
@@ -72,11 +94,11 @@ class Pool(BasePool):
 
 
 class _AsyncWith(Serving):
-    def enter(self, grant: Grant | None) -> Partition | None:
+    def enter(self, use: Use | None) -> Partition | None:
         task = asyncio.current_task()
         if task is None:
             raise RuntimeError("a key must be served inside a task")
-        if not self._begin(grant):
+        if not self._begin(use, id(task)):
             return None
         self.watcher = watcher = Watcher(task)
         self._use.watchers.add(watcher.wake)
@@ -103,20 +125,23 @@ class _Serve(_AsyncWith):
         self._pool, self._number = pool, number
 
     async def __aenter__(self) -> Partition:
-        return self.enter(self._pool._grant(self._number)) or await self._pool._refuse(self._number)
+        grant = self._pool._grant(self._number)
+        if not grant or grant.is_moving or not grant.is_loaded:
+            grant = await self._pool._await_load(self._number)
+        return self.enter(Use(grant) if grant else None) or await self._pool._refuse(self._number)
 
 
 class _Function(_AsyncWith):
-    def __init__(self, grant: Grant) -> None:
+    def __init__(self, use: Use) -> None:
         super().__init__()
-        self._grant = grant
+        self._use = use
 
     async def __aenter__(self) -> Partition:
-        if part := self.enter(self._grant):
+        if part := self.enter(self._use):
             return part
-        raise LockLost(f"the partition {self._grant.name} has moved before its function began")
+        raise LockLost(f"the partition {self._use.grant.name} has moved before its function began")
 
 
-async def use_partition(grant: Grant, body: Body) -> None:
-    async with _Function(grant) as part:
+async def use_partition(use: Use, body: Body) -> None:
+    async with _Function(use) as part:
         await body(part)

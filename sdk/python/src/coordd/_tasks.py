@@ -5,12 +5,14 @@ import math
 import weakref
 from collections import deque
 from collections.abc import Callable
+from contextvars import Context
 
 from . import _time
 from ._block import Block
 from ._call import RELEASE_SECONDS
 from ._events import log
 from ._partition import Use
+from ._sleeper import POLL_SECONDS
 
 _MIN_DELAY = 0.001  # an event loop may round a shorter one to zero
 _SHORT_HOLD_SECONDS = 1.0
@@ -59,7 +61,9 @@ class TaskSleeper:
         """Keeps a timer that is due earlier, because a new one costs more than an early wakeup."""
         if (due := self._loop.time() + max(seconds, _MIN_DELAY)) < self._due:
             self.stop_timer()
-            self._timer, self._due = self._loop.call_at(due, self._on_timer), due
+            # Even a cancelled timer keeps its context, which must not be that of a request.
+            self._timer = self._loop.call_at(due, self._on_timer, context=Context())
+            self._due = due
 
     def _on_timer(self) -> None:
         self._timer, self._due = None, math.inf
@@ -68,6 +72,11 @@ class TaskSleeper:
     def _on_change(self) -> None:
         if self._future and not self._future.done():
             self._future.set_result(None)
+
+
+async def poll(condition: Callable[[], bool]) -> None:
+    while not condition():
+        await asyncio.sleep(POLL_SECONDS)
 
 
 class Watcher(TaskSleeper):

@@ -3,25 +3,27 @@
 import inspect
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
+from contextvars import copy_context
 from types import TracebackType
 
 from ._call import RELEASE_SECONDS
+from ._caller import Steps
 from ._claim import Claim, check_name, lock_claim, permit_claim
 from ._engine import can_sleep
 from ._errors import Unavailable
 from ._held import Held
-from ._locker import CLOSE_POLL_SECONDS, BaseLocker
+from ._locker import BaseLocker
 from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
 from ._results import check_started
-from ._run import Steps
-from ._sleeper import ThreadSleeper, complete, stall_error, stall_limits
+from ._sleeper import ThreadSleeper, complete, poll, stall_error, stall_limits
 from ._statement import Statement, report
 from ._thread_pool import Pool, use_partition
+
+_ASYNC_FUNCTION = "the function is async, so it needs coordd.asyncio.Locker"
 
 
 class Locker(BaseLocker):
@@ -132,23 +134,31 @@ class Locker(BaseLocker):
     def close(self) -> None:
         """Ends all waits with LockerClosed, and makes later calls fail with it.
 
-        Running blocks keep their locks until they end. Workers hand their partitions over, and
-        Pool.run then returns. It waits up to 2 s for that, and for the waits to leave their queues.
-        The threads and connections of the Locker end with its last block. It may be repeated, and
-        a signal handler may call it.
+        Running blocks keep their locks until they end. It waits up to 2 s for the waits to leave
+        their queues. Workers leave as by Pool.leave, and it waits up to 25 s for all of them,
+        except for those whose leave or close has timed out before. It returns at once where
+        Pool.leave does. The threads and connections of the Locker end with its last block. It may
+        be repeated, and a signal handler may call it.
         """
-        has_closed = self._begin_close()
-        # gevent and eventlet run signal handlers in their hub, which refuses to sleep.
-        with suppress(AssertionError, RuntimeError):
-            while not has_closed():
-                time.sleep(CLOSE_POLL_SECONDS)
+        poll(self._begin_close())
 
     def _sleeper(self) -> ThreadSleeper:
         return ThreadSleeper()
 
-    def _spawn(self, name: str, steps: Steps) -> Callable[[], object]:
+    def _runner(self) -> int:
+        return threading.get_ident()
+
+    def _waiters(self) -> set[int]:
+        return {threading.get_ident()}
+
+    def _spawn(
+        self, name: str, steps: Steps, on_cancelled: Callable[[], None] | None = None
+    ) -> Callable[[], object]:
+        def run() -> None:
+            complete(steps())
+
         try:
-            threading.Thread(target=lambda: complete(steps()), name=name, daemon=True).start()
+            threading.Thread(target=run, name=name, daemon=True, context=copy_context()).start()
         except RuntimeError as error:
             raise Unavailable(f"cannot start a thread for {name}: {error}") from error
         return lambda: None
@@ -166,8 +176,13 @@ class Locker(BaseLocker):
         except StopIteration as error:
             raise _WorkStopped(error) from None
         if inspect.isawaitable(result):
-            raise TypeError("the function is async, so it needs coordd.asyncio.Locker")
+            raise TypeError(_ASYNC_FUNCTION)
         return check_started(result)
+
+    async def _evaluate(self, function: Callable[..., object], *arguments: object) -> object:
+        if inspect.iscoroutine(result := function(*arguments)):
+            raise TypeError(_ASYNC_FUNCTION)
+        return result
 
     async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
         async def run_work() -> None:

@@ -18,16 +18,16 @@ from types import TracebackType
 from typing import Any
 
 from . import _held
+from ._caller import Steps
 from ._claim import Claim, check_name, lock_claim, permit_claim
-from ._locker import CLOSE_POLL_SECONDS, BaseLocker
+from ._locker import BaseLocker
 from ._once import Body, Once, Outcome, Tick
 from ._query import Holder
 from ._results import check_started
-from ._run import Steps
 from ._sleeper import wait_for_engine
 from ._statement import Statement, report
 from ._task_pool import Partition, Pool, use_partition
-from ._tasks import TaskSleeper, Watcher
+from ._tasks import TaskSleeper, Watcher, poll
 
 __all__ = ["Held", "Locker", "Partition", "Pool"]
 
@@ -128,16 +128,33 @@ class Locker(BaseLocker):
 
     async def close(self) -> None:
         """Ends all waits and refuses later calls, as coordd.Locker.close describes."""
-        has_closed = self._begin_close()
-        while not has_closed():
-            await asyncio.sleep(CLOSE_POLL_SECONDS)
+        await poll(self._begin_close())
 
     def _sleeper(self) -> TaskSleeper:
         return TaskSleeper()
 
-    def _spawn(self, name: str, steps: Steps) -> Callable[[], object]:
+    def _runner(self) -> int:
+        return id(asyncio.current_task())
+
+    def _waiters(self) -> set[int]:
+        # A context would not tell a task that a function awaits from one that it has only started.
+        waiters, graphs = set[int](), [asyncio.capture_call_graph()]
+        while graphs:
+            if graph := graphs.pop():
+                waiters.add(id(graph.future))
+                graphs += graph.awaited_by
+        return waiters
+
+    def _spawn(
+        self, name: str, steps: Steps, on_cancelled: Callable[[], None] | None = None
+    ) -> Callable[[], object]:
+        def on_done(task: asyncio.Task[None]) -> None:
+            _tasks.discard(task)
+            if on_cancelled and task.cancelled():  # possibly before its first step
+                on_cancelled()
+
         _tasks.add(task := asyncio.create_task(steps(), name=name))
-        task.add_done_callback(_tasks.discard)
+        task.add_done_callback(on_done)
         return task.cancel
 
     def _is_failure(self, error: BaseException) -> bool:
@@ -154,6 +171,10 @@ class Locker(BaseLocker):
             if (result := await awaited) is awaited:  # as the rows of some ORMs are
                 break
         return check_started(result)
+
+    async def _evaluate(self, function: Callable[..., object], *arguments: object) -> object:
+        result = function(*arguments)
+        return await result if inspect.isawaitable(result) else result
 
     async def _hold(self, claim: Claim, body: Body, work: Callable[..., object]) -> None:
         async def run_work() -> None:

@@ -48,6 +48,7 @@ class _Controls(BaseLocker):
     def assign(self, pool: BasePool | str, number: int) -> None:
         """Gives a partition to the pool's worker, now or when Pool.run joins.
 
+        Pool.serve waits up to 5 s for that, so run may still be starting on another thread or task.
         The worker owns no others. Raises ValueError if the partition is assigned already.
         """
         self._control_pool(pool, lambda fake: fake.assign(number))
@@ -69,6 +70,11 @@ class _Controls(BaseLocker):
 
     def _connector(self, engine: Engine) -> FakeCluster:
         return FakeCluster(engine, self._partition_counts)
+
+    def _is_promised(self, pool: str, number: int) -> bool:
+        if self._is_closed or not (runtime := self._started_runtime()):
+            return False
+        return cast(FakeCluster, runtime.engine.connector).is_promised(pool, number)
 
     def _control_pool(self, pool: BasePool | str, change: Callable[[FakePool], None]) -> None:
         name, idle = pool if isinstance(pool, str) else pool.name, list[bool]()

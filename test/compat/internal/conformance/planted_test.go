@@ -39,12 +39,12 @@ var mistakes = []mistake{
 		"asyncio", "TestNodeOfAnotherCluster", "the block was entered while another client",
 	},
 	{
-		"python lets a partition outlast its deadline", "python/src/coordd/_membership.py",
-		"self.session.begin_work(self)", "pass",
+		"python lets a partition outlast its deadline", "python/src/coordd/_worker.py",
+		"session.begin_work(self)", "pass",
 		"python", "TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain", `did not report "stopped"`,
 	},
 	{
-		"python releases a partition before its function returns", "python/src/coordd/_membership.py",
+		"python releases a partition before its function returns", "python/src/coordd/_assignment.py",
 		"if grant.users or self.grants", "if self.grants",
 		"asyncio", "TestPartitionIsReleasedAfterItsFunction/move", "before its function returned",
 	},
