@@ -52,7 +52,7 @@ export class Health {
       finish(TIMED_OUT);
     });
     void problemOf(check).then((problem) => {
-      // A late success would make a worker whose check is always slow healthy and unhealthy in turn.
+      // If late results counted, an always slow check would be healthy and unhealthy in turn.
       if (isAbandoned) this.#abandoned--;
       else if (!this.#isStopped) this.loop.run(() => finish(problem));
     });

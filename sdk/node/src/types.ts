@@ -100,8 +100,8 @@ export interface OnceOptions extends Pick<
 }
 
 /**
- * Keeps the starts of a job's successful calls at least half a period apart. It suits work for which
- * any call will do, such as a clean-up. Work that belongs to a scheduled time needs a tick.
+ * Keeps the starts of a job's successful calls at least half a period apart. It suits work for
+ * which any call will do, such as a clean-up. Work for a scheduled time needs a tick.
  */
 export interface Period {
   /** The usual time between two calls, from 1,000 ms to 400 days. */
