@@ -17,7 +17,7 @@ const (
 )
 
 var nodePackages = []string{
-	"pg@8.23.1", "@types/pg@8.23.1", "@types/node@26.6.13", "typescript@6.0.3",
+	"pg@8.23.1", "@types/pg@8.23.1", "@types/node@26.6.13", "typescript@7.1.2",
 }
 
 func clone(t *testing.T) (dir string) {

@@ -118,7 +118,9 @@ func (s sample) testRelay(t *testing.T) {
 	})
 	await(t, "the refusal of the late transaction", func() bool {
 		output := paused.output()
-		return strings.Contains(output, "is stale") || strings.Contains(output, "idle-in-transaction")
+		// In Node.js, the statement's own timeout has also passed during the pause.
+		return strings.Contains(output, "is stale") || strings.Contains(output, "idle-in-transaction") ||
+			strings.Contains(output, "Query read timeout")
 	})
 	paused.terminate(t)
 

@@ -42,6 +42,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("leader", sample{d, dir, []string{"node", "leader.js"}}.testLeader)
 		t.Run("node-cron", sample{d, dir, []string{"node", "job.js"}}.testNodeCron)
 		t.Run("relay", sample{d, dir, []string{"node", "relay.js"}}.testRelay)
+		t.Run("fastify", sample{d, dir, []string{"node", "counter.js"}}.testFastifyCounter)
 	})
 	t.Run("java", func(t *testing.T) {
 		dir := installJavaSamples(t, d.dist)
