@@ -35,7 +35,7 @@ func TestInstallerAllowsForAnOldAuthority(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.operator.run("mkdir -m 700 cluster")
+	s.operator.run("coordd init 10.0.0.1; rm cluster/10.0.0.1/node.pem")
 	writeFile(t, s.operator.path(home+"/cluster/nodes-ca.pem"), pair.Certificate)
 	writeFile(t, s.operator.path(home+"/cluster/nodes-ca.key"), pair.Key)
 	s.installAndLock("10.0.0.1")
