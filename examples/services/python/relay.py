@@ -3,8 +3,11 @@
 import os
 import signal
 import sys
+from contextlib import suppress
 
+import psycopg
 from coordd import Locker, Partition
+from psycopg.conninfo import make_conninfo
 from psycopg_pool import ConnectionPool
 
 MOVE_ROWS = """
@@ -14,16 +17,21 @@ WITH sent AS (
 )
 INSERT INTO published (id, payload, token) SELECT id, payload, %s FROM sent ORDER BY id"""
 
-locker = Locker()
-# All partitions share four connections. The timeout ends the transactions of a paused process,
-# which would block the next owner.
-database = ConnectionPool(
+# A move waits for the statements, so none may hang, even if the database's packets vanish. The idle
+# timeout ends the transactions of a paused process, which would block the next owner.
+DATABASE = make_conninfo(
     os.environ["DATABASE_URL"],
-    min_size=1,
-    max_size=4,
-    kwargs={"autocommit": True, "options": "-c idle_in_transaction_session_timeout=10s"},
-    timeout=4,
-    open=False,
+    options="-c statement_timeout=10s -c idle_in_transaction_session_timeout=10s",
+    connect_timeout=4,
+    tcp_user_timeout=10_000,
+    keepalives_idle=5,
+    keepalives_interval=1,
+)
+
+locker = Locker()
+# All partitions share four connections.
+database = ConnectionPool(
+    DATABASE, min_size=1, max_size=4, kwargs={"autocommit": True}, timeout=15, open=False
 )
 
 
@@ -46,12 +54,13 @@ def publish(part: Partition) -> bool:
 
 
 def check_database() -> None:
-    with database.connection() as db:
+    # In the pool, it would queue behind a backlog and report that as a failure.
+    with psycopg.connect(DATABASE) as db:
         db.execute("SELECT 1")
 
 
 if __name__ == "__main__":
     pool = locker.pool("outbox", partitions=32)
-    signal.signal(signal.SIGTERM, lambda *_: locker.close())  # run returns after the hand-over
-    with database:
+    signal.signal(signal.SIGTERM, lambda *_: locker.close())
+    with database, suppress(KeyboardInterrupt):  # after either signal, run first hands over
         pool.run(relay, id=sys.argv[1], healthy=check_database)

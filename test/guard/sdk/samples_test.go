@@ -32,8 +32,11 @@ func (d *deployment) testSamples(t *testing.T) {
 		interpreter := sample{d, dir, []string{python(dir)}}
 		t.Run("apscheduler", script("job_apscheduler.py").testAPScheduler)
 		t.Run("celery-beat", interpreter.testCeleryBeat)
+		t.Run("ticks", interpreter.testPythonTicks)
 		t.Run("django-job", interpreter.testDjangoJob)
 		t.Run("relay", script("relay.py").testRelay)
+		t.Run("fastapi-counter", script("counter.py").testCounter)
+		t.Run("uvicorn-shutdown", interpreter.testUvicornShutdown)
 		t.Run("gateway", script("counter.py").testGateway)
 	})
 	t.Run("node", func(t *testing.T) {
@@ -52,7 +55,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		})
 		t.Run("spring", sample{d, dir, java("SpringReport")}.testSpringReport)
 		t.Run("spring-shutdown", sample{d, dir, java("SpringShop")}.testSpringShutdown)
-		t.Run("spring-counter", sample{d, dir, java("Counter")}.testSpringCounter)
+		t.Run("spring-counter", sample{d, dir, java("Counter")}.testCounter)
 		t.Run("withdrawals", sample{d, dir, java("Withdrawals")}.testWithdrawals)
 		t.Run("jpa", sample{d, dir, java("Transfer")}.testTransfer)
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)

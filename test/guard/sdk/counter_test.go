@@ -15,38 +15,40 @@ import (
 	"github.com/coordd/coordd/internal/testkit/relay"
 )
 
-// springCounter is a running Counter.java, whose requests do not pass through a gateway.
-type springCounter struct {
+// counterWorker is a running sample, whose requests do not pass through a gateway.
+type counterWorker struct {
 	*instance
 	address  string
 	database *relay.Relay
 }
 
-// testSpringCounter follows the sample from its start through a shutdown with a slow request, and
+// testCounter follows the sample from its start through a shutdown with a slow request, and
 // its successor through an outage of the database and an eviction.
-func (s sample) testSpringCounter(t *testing.T) {
+func (s sample) testCounter(t *testing.T) {
 	t.Cleanup(func() { s.deletePool(t, countersPool) })
-	_, err := s.operator.Do(t.Context(), "COORDD.USERS", "SET", "spring", "on",
+	_, err := s.operator.Do(t.Context(), "COORDD.USERS", "SET", "counter", "on",
 		">only-for-this-test", "resetkeys", "~"+countersPool, "-@all", "+info",
 		"+session.open", "+session.renew", "+session.close",
 		"+pool.create", "+pool.join", "+pool.sync", "+pool.watch", "+pool.table")
 	check(t, err)
-	first := s.startSpringCounter(t)
+	_, err = s.database.Exec("DELETE FROM counters") // the sample of another language has run
+	check(t, err)
+	first := s.startCounter(t)
 	s.awaitShares(t, countersPool, first.address)
 	first.expect(t, "%ff", http.StatusBadRequest, "")
-	first.expectAfterRefusals(t, "spring+%C3%A9", "1")
-	if got := s.value(t, "SELECT value FROM counters WHERE key = 'spring+é'"); got != "1" {
+	first.expectAfterRefusals(t, "counter+%C3%A9", "1")
+	if got := s.value(t, "SELECT value FROM counters WHERE key = 'counter+é'"); got != "1" {
 		t.Errorf("the stored value is %s, want 1", got)
 	}
 
-	const key, requests = "spring-key", 32
+	const key, requests = "counter-key", 32
 	var running sync.WaitGroup
 	defer running.Wait()
 	for range requests {
 		running.Go(func() { first.expect(t, key, http.StatusOK, "") })
 	}
 	running.Wait()
-	second := s.startSpringCounter(t)
+	second := s.startCounter(t)
 	s.awaitShares(t, countersPool, first.address, second.address)
 	if status, _, _ := first.post(key); status != http.StatusOK {
 		first, second = second, first
@@ -83,10 +85,10 @@ func (s sample) testSpringCounter(t *testing.T) {
 	second.expectAfterRefusals(t, key, "101")
 
 	check(t, s.operator.Pool(countersPool).Evict(t.Context(), second.address, "a test", false))
-	second.expectExit(t, false, "was evicted")
+	second.expectExit(t, false, "evicted")
 }
 
-func (s sample) startSpringCounter(t *testing.T) *springCounter {
+func (s sample) startCounter(t *testing.T) *counterWorker {
 	address, err := freeport.Address()
 	check(t, err)
 	link, err := relay.New(s.databaseAddress)
@@ -95,15 +97,15 @@ func (s sample) startSpringCounter(t *testing.T) *springCounter {
 	started := s.deployment.start(t, process.Spec{
 		Path: s.command[0], Args: append(slices.Clone(s.command[1:]), address), Dir: s.dir,
 		Env: append(databaseEnv(link.Address),
-			"COORDD_USER=spring", "COORDD_PASSWORD=only-for-this-test"),
+			"COORDD_USER=counter", "COORDD_PASSWORD=only-for-this-test"),
 	})
-	c := &springCounter{&instance{started}, address, link}
+	c := &counterWorker{&instance{started}, address, link}
 	await(t, "the readiness", func() bool { return c.readiness() == http.StatusOK })
 	return c
 }
 
 // send returns the status 0 and the error's text if there is no answer.
-func (c *springCounter) send(method, path, key string) (int, string, http.Header) {
+func (c *counterWorker) send(method, path, key string) (int, string, http.Header) {
 	request, err := http.NewRequest(method, "http://"+c.address+path, nil)
 	if err != nil {
 		return 0, err.Error(), nil
@@ -121,24 +123,24 @@ func (c *springCounter) send(method, path, key string) (int, string, http.Header
 	return response.StatusCode, string(body), response.Header
 }
 
-func (c *springCounter) post(escapedKey string) (status int, body string, header http.Header) {
+func (c *counterWorker) post(escapedKey string) (status int, body string, header http.Header) {
 	return c.send(http.MethodPost, "/", escapedKey)
 }
 
-func (c *springCounter) readiness() (status int) {
+func (c *counterWorker) readiness() (status int) {
 	status, _, _ = c.send(http.MethodGet, "/ready", "")
 	return status
 }
 
 // expect accepts any body if wantBody is empty.
-func (c *springCounter) expect(t *testing.T, key string, wantStatus int, wantBody string) {
+func (c *counterWorker) expect(t *testing.T, key string, wantStatus int, wantBody string) {
 	t.Helper()
 	if status, body, _ := c.post(key); status != wantStatus || wantBody != "" && body != wantBody {
 		t.Errorf("the key %s gave %d %q, want %d %q", key, status, body, wantStatus, wantBody)
 	}
 }
 
-func (c *springCounter) expectAfterRefusals(t *testing.T, key, want string) {
+func (c *counterWorker) expectAfterRefusals(t *testing.T, key, want string) {
 	t.Helper()
 	await(t, "an answer for "+key, func() bool {
 		status, body, _ := c.post(key)
