@@ -33,6 +33,20 @@ func outageBefore(
 	return max(0, int64(estimate-state.Now))
 }
 
+// warnOfOutageEstimate logs an outage that was estimated from wall clocks that disagree. The
+// estimate is never corrected: locks that are granted meanwhile would lose that much of their
+// minimum time.
+func warnOfOutageEstimate(config *Config, state fsm.Timeline, voters clockSample, outageMs int64) {
+	if voters.spread <= offsetTolerance || config.Arrivals.includes(state) {
+		return
+	}
+	config.Logger.Warn("the length of the outage was estimated from clocks that disagree; if it is "+
+		"too short, the next run of a job with a period may be skipped, and minimum hold times last "+
+		`longer; synchronize the clocks, and check "coordd jobs"`,
+		"outage", time.Duration(outageMs)*time.Millisecond,
+		"clock_difference", voters.spread.Round(time.Millisecond))
+}
+
 // outageRoom is the most that recordOutages adds to an entry.
 var outageRoom = command.EntrySize{Commands: 2, Bytes: 32}
 

@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,6 +73,28 @@ func TestOutageBeforeTerm(t *testing.T) {
 		own.last.Store(test.own)
 		if got := outageBefore(now, state, &own, test.voters); got != test.want {
 			t.Errorf("%s: the outage is %d ms, want %d", test.name, got, test.want)
+		}
+	}
+}
+
+func TestOutageFromClocksThatDisagreeIsLogged(t *testing.T) {
+	state := fsm.Timeline{Term: 4, Now: 5000}
+	last := &arrival{stamp: command.Stamp{Term: 4, Now: 5000}}
+	for _, test := range []struct {
+		own    *arrival
+		spread time.Duration
+		warns  bool
+	}{
+		{nil, offsetTolerance, false},
+		{nil, offsetTolerance + time.Millisecond, true},
+		{last, time.Hour, false}, // the estimate uses no wall clock
+	} {
+		var log strings.Builder
+		config := Config{Arrivals: new(Arrivals), Logger: slog.New(slog.NewTextHandler(&log, nil))}
+		config.Arrivals.last.Store(test.own)
+		warnOfOutageEstimate(&config, state, clockSample{spread: test.spread}, 0)
+		if warned := strings.Contains(log.String(), "level=WARN"); warned != test.warns {
+			t.Errorf("%+v: the log has %q", test, log.String())
 		}
 	}
 }

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -49,6 +50,7 @@ type Config struct {
 	Progress *replica.Progress
 	Arrivals *Arrivals
 	Metrics  *metrics.Metrics
+	Logger   *slog.Logger
 	// Identity is proposed first if the state has none.
 	Identity command.Identity
 	// Founding returns the ops that follow Identity in that entry. It may be nil.
@@ -142,8 +144,9 @@ func Start(ctx context.Context, config Config) (*Term, error) {
 	t.proposer.opening = opening
 	t.proposer.opening = append(t.proposer.opening, command.ClockOffset{})
 	if state := config.Machine.Timeline(); state.CountsOutages {
-		t.proposer.outagesMs = state.OutagesMs +
-			outageBefore(t.clock.start, state, config.Arrivals, unix.sample)
+		outageMs := outageBefore(t.clock.start, state, config.Arrivals, unix.sample)
+		t.proposer.outagesMs = state.OutagesMs + outageMs
+		warnOfOutageEstimate(&config, state, unix.sample, outageMs)
 	}
 	t.Go(t.proposer.run)
 	t.Go(t.reader.run)

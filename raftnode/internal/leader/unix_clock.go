@@ -32,8 +32,8 @@ const (
 )
 
 // unixClock is the leader's estimate of Unix time: the median of the voters' wall clocks, advanced
-// by its own monotonic clock between samples. One wrong clock among three has no effect. It is safe
-// for concurrent use.
+// by its own monotonic clock between samples. One wrong clock among three has no effect while all
+// three answer. It is safe for concurrent use.
 //
 // mu guards sample and measured, and only update changes them. Start calls update until measured is
 // true, and afterwards only the goroutine of watchClocks does. measured is never reset: sample
@@ -50,6 +50,7 @@ type clockSample struct {
 	distance  time.Duration // Unix time minus the monotonic reading
 	roundTrip time.Duration // to that voter, or to a majority
 	doubtful  bool          // the clocks disagree, and that of a missing voter might change the median
+	spread    time.Duration // between the clocks of the voters that have answered
 	// unstopped is [Arrivals.Unstopped] minus the monotonic reading, or the lowest among the other
 	// voters. It is valid with witnessed.
 	unstopped time.Duration
@@ -208,6 +209,7 @@ func sampleVoters(
 	}
 	slices.Sort(roundTrips)
 	sample.doubtful = len(distances) < voters && !agree(distances)
+	sample.spread = slices.Max(distances) - slices.Min(distances)
 	sample.distance, sample.roundTrip = median(distances), roundTrips[voters/2]
 	return sample, true
 }
