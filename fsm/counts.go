@@ -4,11 +4,12 @@ import "github.com/coordd/coordd/fsm/command"
 
 // counts follows the tables so that what is asked often needs no walk over them: how many locks and names there are, and the shortest session TTL.
 type counts struct {
-	locks       int // names held natively
-	marks       int // of ticks
-	names       [command.MaxDatabases]int
-	expiry      [command.MaxDatabases]expiryCount
-	shortestTTL int64 // of a live session, in ms; 0 if there is none
+	locks        int // names held natively
+	marks        int // of ticks
+	reservations int // of room for the marks of lost runs
+	names        [command.MaxDatabases]int
+	expiry       [command.MaxDatabases]expiryCount
+	shortestTTL  int64 // of a live session, in ms; 0 if there is none
 }
 
 func (n *counts) name(key nameKey, before, after *nameRecord) {

@@ -14,10 +14,13 @@ func goldenJobOps() []command.Op {
 		command.JobList{Count: 10, Match: "golden:*"},
 		command.JobForget{Match: "golden:*", Reason: "why", Actor: "ada"},
 		command.JobForget{Match: "golden:*", Reason: "why", Actor: "ada", Cursor: "ffff.ffff.0.0.0"},
+		command.JobMark{Name: "golden:job", Token: 2, Run: run},
+		command.JobListFailing{Count: 10, Match: "golden:*"},
+		command.JobRemove{Match: "golden:*", Reason: "why", Actor: "ada", Cursor: "ffff.ffff.0.0.0"},
 	}
 }
 
-// fillJobTables leaves a mark, a record, a run in progress and a wait that was skipped.
+// fillJobTables leaves a mark, a record, a status, a run in progress and a wait that was skipped.
 func (s *scenario) fillJobTables() {
 	acquire := func(tick string) command.Op {
 		return command.JobAcquire{

@@ -44,7 +44,7 @@ func TestMeteredKinds(t *testing.T) {
 		switch op.(type) {
 		case command.PoolJoinStarting, command.PoolStarted, command.ForceUnlockIf, command.HeldUp,
 			command.Late, command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale,
-			command.JobAcquire, command.JobDone, command.JobForget,
+			command.JobAcquire, command.JobDone, command.JobForget, command.JobMark, command.JobRemove,
 			command.PoolIf, command.PoolJoinNumbered:
 			want = 0
 		}

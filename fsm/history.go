@@ -21,7 +21,7 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 	past := pastRecord{
 		id: id, token: a.token, mode: a.modeName(), permits: a.permits, session: a.session,
 		owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,
-		ended: end.at, reason: end.reason, actor: end.actor, why: end.why,
+		ended: end.at, reason: end.reason, actor: end.actor, why: end.why, run: end.run,
 	}
 	// A larger history of an older version shrinks gradually, in trimHistory.
 	limit := max(command.MaxHistoryBytes, s.history.rows.Bytes())
@@ -74,7 +74,7 @@ func (v *view) lockHistory(op command.LockHistory) command.Reply {
 }
 
 func (r pastRecord) reply() command.Reply {
-	return command.Map(
+	reply := command.Map(
 		text("token"), command.Integer(int64(r.token)),
 		text("waiter"), text(r.id.String()),
 		text("mode"), text(r.mode),
@@ -91,4 +91,12 @@ func (r pastRecord) reply() command.Reply {
 		text("actor"), text(r.actor),
 		text("why"), text(r.why),
 	)
+	if r.run.outcome != noRun {
+		reply.Elements = append(reply.Elements,
+			text("outcome"), text(r.run.outcome.String()),
+			text("tick"), text(r.run.tick),
+			text("period_ms"), command.Integer(r.run.period),
+		)
+	}
+	return reply
 }

@@ -89,12 +89,18 @@ func (t *historyTable) reader(v *table.View) historyReader {
 
 // each walks the past holders of a name, newest first, until yield returns false.
 func (t historyReader) each(name nameKey, yield func(pastRecord) bool) {
+	t.eachRow(name, func(_ historyKey, past pastRecord) bool { return yield(past) })
+}
+
+// eachRow is each with the keys. yield may replace the row that it is given.
+func (t historyReader) eachRow(name nameKey, yield func(historyKey, pastRecord) bool) {
 	ages := make([]uint64, 0, command.MaxHistoryPerLock)
 	for list, _ := t.byName.Get(name); list.count > 0; {
 		ages = append(ages, list.pop())
 	}
 	for _, age := range slices.Backward(ages) {
-		if past, _ := t.rows.Get(historyKey{name, age}); !yield(past) {
+		key := historyKey{name, age}
+		if past, _ := t.rows.Get(key); !yield(key, past) {
 			return
 		}
 	}

@@ -178,6 +178,9 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 		e.standOn(key, id, &a)
 	}
 	e.own(id, &a)
+	if a.job {
+		s.noteGrant(a.names[0])
+	}
 	e.moved += len(keys)
 	e.tellHold(EventBegan, id, &a, &ending{})
 	e.m.tracer.grant(id, &a)

@@ -57,7 +57,7 @@ func (r *sharing) counter(role requestRole) *uint32 {
 	return &r.waiters
 }
 
-// codeStage codes the stage, the sharing, the retry key and the job flag of an acquire. One with a
+// codeStage codes the stage, the sharing, the retry key and the job flags of an acquire. One with a
 // single request and neither has the encoding of earlier machine versions.
 func codeStage(c *canonical.Coder, r *acquireRecord) {
 	const stages = byte(stageGhost) + 1
@@ -71,9 +71,12 @@ func codeStage(c *canonical.Coder, r *acquireRecord) {
 	if r.job {
 		coded += 4 * stages
 	}
-	c.Byte(&coded, 8*stages-1)
+	if r.marked { // only with job
+		coded += 4 * stages
+	}
+	c.Byte(&coded, 12*stages-1)
 	if !c.Writing {
-		r.job = coded >= 4*stages
+		r.job, r.marked = coded >= 4*stages, coded >= 8*stages
 		r.stage, r.sharing = holdStage(coded%stages), sharing{tracked: coded/stages%2 == 1}
 		r.retryKey = ""
 	}

@@ -15,6 +15,7 @@ type ending struct {
 	why    string
 	// until is how long the next grant waits for the holder's acknowledgement: the deadline that the holder last had. 0 when there is nothing to wait for.
 	until command.Instant
+	run   pastRun // of a job; endHold sets it
 }
 
 // endOf is when a hold or ghost ends by itself, and, when that has come, how.
@@ -83,8 +84,8 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 	keys := e.keysOf(&a)
 	e.disown(id, &a)
 	if a.job {
-		a.job = false
-		s.endRun(id, !end.wished && end.reason != ReasonCancelled)
+		end.run = s.endRun(id, &a, &end)
+		a.job, a.marked = false, false
 	}
 	e.keepHistory(keys, id, &a, &end)
 	e.tellHold(EventEnded, id, &a, &end)

@@ -60,7 +60,7 @@ func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string)
 	e.dropped += len(keys)
 	e.leaveQueues(id, a)
 	if a.job {
-		s.endRun(id, false)
+		s.endWait(id, a.names[0], reason)
 	}
 	e.tell(keys, Event{Type: EventWaiterGone, Waiter: id, Reason: reason, Session: a.session}.of(a))
 	for _, key := range keys {

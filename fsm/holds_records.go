@@ -26,6 +26,7 @@ type acquireRecord struct {
 	unheeded  bool   // of a ghost: the loss is not acknowledged yet
 	byMinimum bool   // of a ghost: minimumEnds lists it, and deadline is only an upper bound
 	job       bool   // it has a row in the table of runs
+	marked    bool   // of a job: the run has succeeded
 	count     uint32 // how often a reentrant owner holds it
 	permits   uint32 // with Semaphore
 	limit     uint32 // likewise
@@ -236,12 +237,13 @@ type pastRecord struct {
 	reason   string
 	actor    string
 	why      string
+	run      pastRun
 }
 
 func codePastRecord(c *canonical.Coder, r *pastRecord) {
 	codePosition(c, &r.id)
 	c.Uint((*uint64)(&r.token))
-	c.Text(&r.mode)
+	codePastMode(c, r)
 	c.Uint32(&r.permits)
 	codePosition(c, &r.session)
 	c.Text(&r.owner)

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/fsm/internal/paged"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -50,7 +49,9 @@ func (e *effects) acquireJob(op command.JobAcquire) command.Reply {
 	id := s.attemptOf(e.meet(run.job), &op)
 	var problem *command.Reply
 	if id.IsZero() {
-		problem = e.admitRun(run, &op)
+		if problem = e.admitRun(run, &op); problem != nil {
+			s.noteSkip(run.job, problem.Code)
+		}
 	} else {
 		run, problem = e.continueRun(id, &op)
 	}
@@ -66,7 +67,11 @@ func (e *effects) acquireJob(op command.JobAcquire) command.Reply {
 	}
 	if e.acquires == e.position && !reply.IsError() {
 		s.runs.Put(e.position, run)
+		if op.Acquire.WaitMilliseconds > 0 {
+			s.listWait(e.position, run)
+		}
 	}
+	s.noteSkip(run.job, reply.Code)
 	return reply
 }
 
@@ -129,6 +134,7 @@ func (e *effects) continueRun(
 	if !a.job {
 		a.job = true
 		s.acquires.Put(id, a)
+		s.listWait(id, run)
 	}
 	s.runs.Put(id, run)
 	return run, nil
@@ -159,108 +165,4 @@ func (e *effects) recallJob(id command.WaiterID, op command.JobAcquire) command.
 
 func doneReply(job string) command.Reply {
 	return command.Errorf(command.CodeDone, "this run of %s is already done", quote(job))
-}
-
-// skipIfDone ends a wait whose run is done, and reports whether it did.
-func (e *effects) skipIfDone(id command.WaiterID, a *acquireRecord) bool {
-	s := e.m.state
-	if run, _ := s.runs.Get(id); !s.isDone(run) {
-		return false
-	}
-	e.skipWait(id, *a)
-	return true
-}
-
-func (e *effects) skipWait(id command.WaiterID, a acquireRecord) {
-	s := e.m.state
-	e.dropClaim(id, a, ReasonDone)
-	s.skipped.Put(id, none{})
-	s.addJobDeadline(s.now.Add(repeatTime),
-		jobRow{inSkipped, paged.Prefix{High: id.Index, Low: id.Offset}})
-}
-
-// skipDoneWaits ends the waits for a job's lock whose runs are done.
-func (e *effects) skipDoneWaits(key nameKey) {
-	s := e.m.state
-	if s.nameAt(key).queued == 0 {
-		return
-	}
-	var ids []command.WaiterID
-	s.waiters.From(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
-		if k.name == key && s.runs.Has(k.id) {
-			ids = append(ids, k.id)
-		}
-		return k.name == key
-	})
-	for _, id := range ids {
-		a, _ := s.acquires.Get(id)
-		e.skipIfDone(id, &a)
-	}
-}
-
-// finishJob marks a run and releases its lock.
-func (e *effects) finishJob(op command.JobDone) command.Reply {
-	s := e.m.state
-	if problem := s.checkJobDone(&op); problem != nil {
-		return *problem
-	}
-	key := keyOf(command.Name{Key: op.Name})
-	// The name is brought up to date only after the mark. Otherwise a hold that has just expired
-	// would go to a waiter for the same run.
-	id, a, held := s.firstHolder(key)
-	held = held && a.token == op.Token && a.mode == command.Exclusive
-	if held && (a.session != op.By.Session || op.Owner != "" && a.owner != op.Owner) {
-		return s.notHeld(key, command.HoldRef{Token: op.Token},
-			"that hold belongs to another session or owner")
-	}
-	run := runRecord{op.Name, op.Run.Tick, op.Run.PeriodMilliseconds, op.Began}
-	if job := s.liveJob(jobKeyOf(op.Name)); held || job.token != op.Token || job.tick != run.tick {
-		if !held || !s.hasReserved(id, run) {
-			if problem := e.checkRoom(run, op.Run.MaxStateBytes); problem != nil {
-				return *problem
-			}
-		}
-		s.markRun(run, op.Token, op.Run.KeepMilliseconds)
-		e.skipDoneWaits(key)
-	}
-	e.meet(op.Name)
-	if held {
-		if a, found := s.acquires.Get(id); found && a.stage == stageHeld {
-			e.letGo(id, a, true, ReasonReleased)
-		}
-	}
-	if op.Close {
-		return e.closeSession(command.SessionClose{Session: op.By.Session, SecretHash: op.By.Secret})
-	}
-	return command.OK()
-}
-
-// hasReserved reports whether the hold id may mark a run without a check of the room.
-func (s *reader) hasReserved(id command.WaiterID, run runRecord) bool {
-	if reserved, found := s.runs.Get(id); found {
-		return reserved.tick == run.tick
-	}
-	return s.predatesJobs(id)
-}
-
-func (s *state) checkJobDone(op *command.JobDone) *command.Reply {
-	if problem := firstProblem(s.checkName(op.Name), op.Run.Check(op.Name)); problem != nil {
-		return problem
-	}
-	switch {
-	case op.Token == 0 || op.Token > s.token():
-		return new(command.Errorf(command.CodeGeneric,
-			"this cluster has not granted the token %d; nothing was done", op.Token))
-	case op.Began < 0 || op.Began > beganOffset+int64(s.elapsed()) ||
-		(op.Began == 0) == (op.Run.Tick == ""):
-		return new(command.Errorf(command.CodeGeneric,
-			"%d is not the began_ms of a grant for this run; nothing was done", op.Began))
-	case op.By.Session.IsZero():
-		return nil
-	}
-	if _, problem := s.authenticate(op.By.Session, op.By.Secret); problem != nil &&
-		problem.Code == command.CodeBadSecret {
-		return problem
-	}
-	return nil
 }

@@ -5,43 +5,9 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/paged"
+	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
-
-// jobList reads one page of the jobs.
-func (v *view) jobList(op command.JobList) command.Reply {
-	most := int(min(max(1, op.Count), command.MaxListCount))
-	var from markKey
-	if op.Cursor != "" {
-		from = jobKeyOf(op.Cursor)
-	}
-	last, looked, more := "", 0, false
-	var rows []command.Reply
-	v.s.jobs.From(from, func(key markKey, job jobRecord) bool {
-		if key == from {
-			return true
-		}
-		more = len(rows) == most || looked == 10*command.MaxListCount
-		if more || !v.visit(1) {
-			return false
-		}
-		last, looked = key.job, looked+1
-		if job.revision != 0 && job.expires > v.clock &&
-			(op.Match == "" || v.matches(op.Match, key.job)) {
-			rows = append(rows, command.Map(
-				text("name"), text(key.job),
-				text("tick"), text(job.tick),
-				text("period_ms"), command.Integer(job.period),
-				text("last_success_unix_ms"), command.Integer(job.unixMs),
-				text("marks"), command.Integer(int64(v.s.countMarks(key))),
-			))
-		}
-		return true
-	})
-	if !more {
-		last = ""
-	}
-	return command.Map(text("cursor"), text(last), text("jobs"), command.Array(rows...))
-}
 
 // forgetCursor is the progress of a JobForget.
 type forgetCursor struct {
@@ -76,6 +42,7 @@ const (
 type forgetting struct {
 	forgetCursor
 	pattern              string
+	exact                string // the only name that pattern matches, from machine version 17 on
 	rows, steps, removed int
 	stopped              bool
 }
@@ -95,6 +62,21 @@ func (f *forgetting) reach(prefix paged.Prefix) bool {
 	return !f.stopped
 }
 
+// forgetFrom walks a table from the cursor on. For an exact name, it visits only the given keys.
+func forgetFrom[K comparable, V any](
+	f *forgetting, t *table.Flat[K, V], from K, yield func(K, V) bool, exact ...K,
+) {
+	if f.exact == "" {
+		t.From(from, yield)
+		return
+	}
+	for _, key := range exact {
+		if value, found := t.Get(key); found {
+			yield(key, value)
+		}
+	}
+}
+
 // selects reports whether the pattern matches a name, which then counts as removed.
 func (f *forgetting) selects(name string) bool {
 	matches, steps := globSteps(f.pattern, name)
@@ -107,6 +89,17 @@ func (f *forgetting) selects(name string) bool {
 
 // forgetJobs removes one slice of the marks and records that a pattern matches.
 func (e *effects) forgetJobs(op command.JobForget) command.Reply {
+	return e.forgetSlice(op, forgetSteps[:]...)
+}
+
+// removeJobs removes one slice of the statuses that a pattern matches.
+func (e *effects) removeJobs(op command.JobRemove) command.Reply {
+	return e.forgetSlice(command.JobForget(op), (*effects).forgetStatuses)
+}
+
+func (e *effects) forgetSlice(
+	op command.JobForget, steps ...func(*effects, *forgetting),
+) command.Reply {
 	s := e.m.state
 	if problem := firstProblem(checkReason(op.Reason, op.Actor),
 		tooMany("bytes of a pattern", len(op.Match), command.MaxPatternBytes)); problem != nil {
@@ -124,8 +117,11 @@ func (e *effects) forgetJobs(op command.JobForget) command.Reply {
 			"the cursor is not one that JOB.FORGET has returned; nothing was removed")
 	}
 	f := &forgetting{forgetCursor: cursor, pattern: op.Match}
-	for ; f.step < len(forgetSteps); f.step, f.from = f.step+1, (paged.Prefix{}) {
-		forgetSteps[f.step](e, f)
+	if s.atLeast(versions.Failures) {
+		f.exact, _ = exactName(op.Match)
+	}
+	for ; f.step < len(steps); f.step, f.from = f.step+1, (paged.Prefix{}) {
+		steps[f.step](e, f)
 		if f.stopped {
 			return reply(f.String(), f.removed)
 		}
@@ -133,18 +129,39 @@ func (e *effects) forgetJobs(op command.JobForget) command.Reply {
 	return reply("", f.removed)
 }
 
+// forgetMarks removes marks and, from machine version 17 on, the reservations of lost runs.
 func (e *effects) forgetMarks(f *forgetting) {
 	s := e.m.state
+	exact := []markKey{jobKeyOf(f.exact).reservation()}
+	if job, tick, ok := command.SplitMarkName(f.exact); ok {
+		exact = append(exact, markKeyOf(job, tick), markKeyOf(job, tick).reservation())
+	}
 	var keys []markKey
-	s.marks.From(markKey{prefix: f.from}, func(key markKey, mark markRecord) bool {
-		if f.reach(key.prefix) && !key.isReservation() && mark.deadline.revision <= f.revision &&
-			mark.deadline.at > s.now && f.selects(command.MarkName(key.job, key.tick)) {
+	forgetFrom(f, s.marks, markKey{prefix: f.from}, func(key markKey, mark markRecord) bool {
+		if f.reach(key.prefix) && (!key.isReservation() || s.atLeast(versions.Failures)) &&
+			mark.deadline.revision <= f.revision && mark.deadline.at > s.now && f.selects(key.name()) {
 			keys = append(keys, key)
 		}
 		return !f.stopped
-	})
+	}, exact...)
 	for _, key := range keys {
 		s.forgetMark(key)
+	}
+}
+
+// forgetStatuses spares a job that has ended a run since the operator's command began.
+func (e *effects) forgetStatuses(f *forgetting) {
+	s := e.m.state
+	var keys []markKey
+	forgetFrom(f, s.statuses, markKey{prefix: f.from}, func(key markKey, status jobStatus) bool {
+		if f.reach(key.prefix) && max(status.success.token, status.failure.token) <= f.token &&
+			f.selects(key.job) {
+			keys = append(keys, key)
+		}
+		return !f.stopped
+	}, jobKeyOf(f.exact))
+	for _, key := range keys {
+		s.statuses.Remove(key)
 	}
 }
 
@@ -165,13 +182,13 @@ func (s *state) retireJob(key markKey, job jobRecord) {
 func (e *effects) forgetPeriods(f *forgetting) {
 	s := e.m.state
 	var keys []markKey
-	s.jobs.From(markKey{prefix: f.from}, func(key markKey, job jobRecord) bool {
+	forgetFrom(f, s.jobs, markKey{prefix: f.from}, func(key markKey, job jobRecord) bool {
 		if f.reach(key.prefix) && job.began != 0 && job.revision <= f.revision &&
 			job.expires > s.now && f.selects(key.job) {
 			keys = append(keys, key)
 		}
 		return !f.stopped
-	})
+	}, jobKeyOf(f.exact))
 	for _, key := range keys {
 		job := s.liveJob(key)
 		job.began = 0
@@ -187,7 +204,7 @@ func (e *effects) forgetPeriods(f *forgetting) {
 func (e *effects) forgetMarkLocks(f *forgetting) {
 	s := e.m.state
 	var ids []command.WaiterID
-	s.names.From(nameKey{hash: f.from.High}, func(key nameKey, record nameRecord) bool {
+	forgetFrom(f, s.names, nameKey{hash: f.from.High}, func(key nameKey, record nameRecord) bool {
 		if key.database != 0 || !f.reach(paged.Prefix{High: key.hash}) {
 			return false
 		}
@@ -201,7 +218,7 @@ func (e *effects) forgetMarkLocks(f *forgetting) {
 			})
 		}
 		return true
-	})
+	}, keyOf(command.Name{Key: f.exact}))
 	for _, id := range ids {
 		a, _ := s.acquires.Get(id)
 		e.m.tracer.unreserve(&a)

@@ -13,7 +13,7 @@ func (c *consistency) jobs(s *state) {
 		row, _ := s.jobDeadlines.Get(deadline)
 		c.expect(row == want, "the deadline %+v refers to %+v, want %+v", deadline, row, want)
 	}
-	marks, runs := 0, 0
+	marks, runs, waits := 0, 0, 0
 	s.marks.All(func(key markKey, mark markRecord) bool {
 		hasDeadline(mark.deadline, jobRow{inMarks, key.prefix})
 		if !key.isReservation() {
@@ -32,6 +32,12 @@ func (c *consistency) jobs(s *state) {
 		if a.job {
 			runs++
 			run, _ := s.runs.Get(id)
+			waited := s.jobWaits.Has(jobWaitKeyOf(run, id))
+			if waited {
+				waits++
+			}
+			c.expect(waited || a.stage != stageWaiting || !s.atLeast(versions.Failures) ||
+				id.Index <= s.raisedAt(versions.Failures), "the wait %s is not listed", id)
 			c.expect(run.job == a.names[0] && a.stage != stageGhost, "%s has the run %+v", id, run)
 		}
 		return true
@@ -40,6 +46,21 @@ func (c *consistency) jobs(s *state) {
 	c.expect(rows == s.jobDeadlines.Len(), "%d rows have %d deadlines", rows, s.jobDeadlines.Len())
 	c.expect(marks == s.counts.marks, "%d marks are counted as %d", marks, s.counts.marks)
 	c.expect(runs == s.runs.Len(), "%d acquires of jobs have %d runs", runs, s.runs.Len())
+	c.expect(s.marks.Len()-marks == s.counts.reservations, "%d reservations", s.counts.reservations)
+	c.expect(waits == s.jobWaits.Len(), "%d of %d listed waits exist", waits, s.jobWaits.Len())
+	c.jobStatuses(s)
+}
+
+func (c *consistency) jobStatuses(s *state) {
+	index := newStatusIndex()
+	s.statuses.All(func(key markKey, status jobStatus) bool {
+		index.watch(key, nil, &status)
+		c.expect(status.failures == 0 || status.failure.outcome != noRun || status.success.token != 0,
+			"%q has %d failures, but no run", key.job, status.failures)
+		return true
+	})
+	c.expect(index.sizes == s.statusIndex.sizes && index.ages.Len() == s.statusIndex.ages.Len(),
+		"the index of statuses has %v bytes, want %v", s.statusIndex.totals, index.totals)
 }
 
 // jobOp returns a command on a job whose lock the other commands of the scenario use too.
@@ -53,11 +74,18 @@ func (s *scenario) jobOp() command.Op {
 	if s.pick(3) == 0 {
 		run.Tick, run.PeriodMilliseconds, began = "", 1000, beganOffset+int64(state.elapsed())
 	}
+	newer := state.atLeast(versions.Failures) && s.pick(3) == 0
 	switch s.pick(12) {
 	case 0:
+		if newer {
+			return command.JobListFailing{Count: 2}
+		}
 		return command.JobList{Count: 2}
 	case 1:
 		cursor := forgetCursor{revision: state.revision, token: state.token()}
+		if newer {
+			return command.JobRemove{Match: job, Reason: "test", Cursor: cursor.String()}
+		}
 		return command.JobForget{Match: "*" + run.Tick, Reason: "test", Cursor: cursor.String()}
 	case 2:
 		return command.ForceUnlock{Name: command.MarkName(job, run.Tick), Reason: "test", Now: true}
@@ -74,6 +102,9 @@ func (s *scenario) jobOp() command.Op {
 				done.Run.Tick, done.Run.PeriodMilliseconds = reserved.tick, reserved.period
 				done.Began = reserved.began
 			}
+		}
+		if newer {
+			return command.JobMark(done)
 		}
 		return done
 	}

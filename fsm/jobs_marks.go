@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/paged"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // These times, in ms, are part of machine version 16.
@@ -110,14 +111,27 @@ func (s *state) markRun(run runRecord, token command.Token, keepMs int64) {
 	}
 }
 
-// endRun removes the run of an acquire that has ended. If the hold was lost, its work may have
-// finished, so the room for its mark stays reserved.
-func (s *state) endRun(id command.WaiterID, lost bool) {
-	if lost {
+// endRun removes the run of a hold that has ended, and returns what the history keeps of it. If the
+// hold was lost, its work may have finished, so the room for its mark stays reserved.
+func (s *state) endRun(id command.WaiterID, a *acquireRecord, end *ending) (past pastRun) {
+	if !end.wished && end.reason != ReasonCancelled {
 		run, _ := s.runs.Get(id)
 		if !s.isDone(run) {
 			s.putMark(markKeyOf(run.job, run.tick).reservation(), s.now.Add(lostRunTime))
 		}
+	}
+	if s.atLeast(versions.Failures) {
+		run, _ := s.runs.Get(id)
+		past = s.noteEndOfRun(run, a, end)
+	}
+	s.removeRun(id)
+	return past
+}
+
+func (s *state) removeRun(id command.WaiterID) {
+	if s.jobWaits.Len() > 0 {
+		run, _ := s.runs.Get(id)
+		s.jobWaits.Remove(jobWaitKeyOf(run, id))
 	}
 	s.runs.Remove(id)
 }
@@ -175,7 +189,7 @@ func (s *reader) nextExpiry() (command.Instant, bool) {
 	return at, found
 }
 
-// inheritJobs copies the marks and the records of jobs from another state.
+// inheritJobs copies the marks, records and statuses of jobs from another state.
 func (s *state) inheritJobs(old *state) {
 	old.marks.All(func(key markKey, mark markRecord) bool {
 		s.putMark(key, mark.deadline.at)
@@ -184,6 +198,10 @@ func (s *state) inheritJobs(old *state) {
 	old.jobs.All(func(key markKey, job jobRecord) bool {
 		job.deadline = jobDeadline{}
 		s.putJob(key, job)
+		return true
+	})
+	old.statuses.All(func(key markKey, status jobStatus) bool {
+		s.statuses.Put(key, status)
 		return true
 	})
 }

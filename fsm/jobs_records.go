@@ -20,6 +20,9 @@ type jobTables struct {
 	jobs         *table.Flat[markKey, jobRecord]  // the keys have no tick
 	runs         *table.Flat[command.WaiterID, runRecord]
 	skipped      *table.Flat[command.WaiterID, none] // waits that have recently ended with DONE
+	statuses     *table.Flat[markKey, jobStatus]     // the keys have no tick
+	statusIndex  *statusIndex
+	jobWaits     *table.Flat[jobWaitKey, none]
 }
 
 func newJobTables(s *state) jobTables {
@@ -29,15 +32,24 @@ func newJobTables(s *state) jobTables {
 		jobs:         table.NewFlat(s.journal, 55, markKeys, codeJobRecord),
 		runs:         table.NewFlat(s.journal, 57, positionKeys, codeRunRecord),
 		skipped:      table.NewFlat(s.journal, 58, positionKeys, codeNone),
+		statuses:     table.NewFlat(s.journal, 64, markKeys, codeJobStatus),
+		statusIndex:  newStatusIndex(),
+		jobWaits:     table.NewFlat(s.journal, 65, jobWaitKeys, codeNone),
 	}
 	t.marks.Watch = func(key markKey, before, after *markRecord) {
-		if before != nil && !key.isReservation() {
-			s.counts.marks--
+		count := &s.counts.marks
+		if key.isReservation() {
+			count = &s.counts.reservations
 		}
-		if after != nil && !key.isReservation() {
-			s.counts.marks++
+		if before != nil {
+			*count--
+		}
+		if after != nil {
+			*count++
 		}
 	}
+	t.statuses.Watch = t.statusIndex.watch
+	t.statuses.Uncounted = func(*jobStatus) bool { return true }
 	return t
 }
 
@@ -72,13 +84,25 @@ func (k markKey) reservation() markKey {
 	return k
 }
 
+// name returns the name by which an operator selects the row.
+func (k markKey) name() string {
+	if k.tick == "" {
+		return k.job
+	}
+	return command.MarkName(k.job, k.tick)
+}
+
 func (k markKey) isReservation() bool { return k.prefix.Low&reservationBit != 0 }
 
 func compareMarks(a, b markKey) int {
 	if a.prefix != b.prefix {
-		return cmp.Or(cmp.Compare(a.prefix.High, b.prefix.High), cmp.Compare(a.prefix.Low, b.prefix.Low))
+		return comparePrefixes(a.prefix, b.prefix)
 	}
 	return cmp.Or(strings.Compare(a.job, b.job), strings.Compare(a.tick, b.tick))
+}
+
+func comparePrefixes(a, b paged.Prefix) int {
+	return cmp.Or(cmp.Compare(a.High, b.High), cmp.Compare(a.Low, b.Low))
 }
 
 func codeMarkKey(c *canonical.Coder, k *markKey) {
@@ -114,6 +138,11 @@ type jobRecord struct {
 	period   int64
 	unixMs   int64
 	revision uint64 // of the state then; 0 if there is no success to show
+}
+
+// success returns what the record knows of the job's last success.
+func (r *jobRecord) success() endedRun {
+	return endedRun{pastRun: pastRun{RunSucceeded, r.tick, r.period}, token: r.token, unixMs: r.unixMs}
 }
 
 func codeJobRecord(c *canonical.Coder, r *jobRecord) {

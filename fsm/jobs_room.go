@@ -7,6 +7,8 @@ import "github.com/coordd/coordd/fsm/command"
 type JobUsage struct {
 	Marks int // of ticks
 	Jobs  int // records
+	// Reservations counts the lost runs for whose late mark room is kept.
+	Reservations int
 	// Memory is by the estimate of [Machine.Memory], and has half of its limit.
 	Memory Usage
 	// SnapshotBytes is by the measure of [Machine.StateBytes].
@@ -20,8 +22,9 @@ func (h *Machine) JobUsage() JobUsage {
 	defer s.close()
 	size := s.jobSize()
 	return JobUsage{
-		Marks: s.counts.marks, Jobs: s.jobs.Len(), SnapshotBytes: size.bytes,
-		Memory: Usage{Used: size.memory(), Limit: m.memory.limit.Load() / 2},
+		Marks: s.counts.marks, Jobs: s.jobs.Len(), Reservations: s.counts.reservations,
+		SnapshotBytes: size.bytes,
+		Memory:        Usage{Used: size.memory(), Limit: m.memory.limit.Load() / 2},
 	}
 }
 

@@ -90,6 +90,7 @@ type tableReaders struct {
 	marks        *table.FlatReader[markKey, markRecord]
 	runs         *table.FlatReader[command.WaiterID, runRecord]
 	skipped      *table.FlatReader[command.WaiterID, none]
+	statuses     *table.FlatReader[markKey, jobStatus]
 	loads        *table.MapReader[chunkKey, []loadRecord]
 	locks        *table.FlatReader[nameKey, lockRecord]
 	losses       *table.FlatReader[lossKey, lossRecord]
@@ -143,6 +144,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		marks:        s.marks.Reader(v),
 		runs:         s.runs.Reader(v),
 		skipped:      s.skipped.Reader(v),
+		statuses:     s.statuses.Reader(v),
 		loads:        s.loads.Reader(v),
 		locks:        s.locks.Reader(v),
 		losses:       s.losses.Reader(v),

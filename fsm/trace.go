@@ -41,6 +41,7 @@ const (
 	TraceGrant                              // a native hold began
 	TraceEnd                                // a native hold ended
 	TraceUnreserve                          // a forced unlock ended a reservation
+	TraceLateMark                           // the run with Token was marked after its hold
 )
 
 // TraceStep is one access to a key, or one change of a native hold on one of its names.
@@ -63,6 +64,11 @@ type TraceStep struct {
 	Owner        string
 	Since, Ended command.Instant
 	TTLMs        int64 // of the hold or its session
+
+	// These describe the end of a job's run.
+	Outcome  RunOutcome
+	Tick     string
+	PeriodMs int64
 }
 
 // EnableTrace makes the machine trace the following entries. Only the goroutine that calls Apply
@@ -197,6 +203,13 @@ func (t *tracer) end(id command.WaiterID, a *acquireRecord, end *ending, session
 		step.Since, step.Ended, step.Reason, step.Owner = a.since, end.at, end.reason, a.owner
 		step.TTLMs, step.Deadline, step.Waited = ttl, deadline, a.since > a.asked
 		step.Shared = a.mode == command.Shared || a.mode == command.Semaphore
+		step.Outcome, step.Tick, step.PeriodMs = end.run.outcome, end.run.tick, end.run.period
+	}
+}
+
+func (t *tracer) lateMark(job string, token command.Token) {
+	if t.enabled {
+		t.add(TraceLateMark, command.Name{Key: job}).Token = token
 	}
 }
 

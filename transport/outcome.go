@@ -96,8 +96,8 @@ var Outcomes = []Outcome{
 		"This node is overloaded. The request was not run."},
 	{command.CodeConflict, "conflict", true, 409, RetryNever,
 		"The name is in use with another mode, limit or number of permits; an owner or request " +
-			"number was reused for a different request; or the holders differ from the fingerprint " +
-			"of a forced unlock."},
+			"number was reused for a different request; a token was granted for another run of the " +
+			"job; or the holders differ from the fingerprint of a forced unlock."},
 	{command.CodeDeadlock, "deadlock", true, 409, RetryLater,
 		"Waiting would cause a deadlock. Release your locks, and try again."},
 	{command.CodeNoCandidate, "no_candidate", true, 404, RetryLater,

@@ -111,7 +111,7 @@ var actions = map[string][]string{
 	"tokens":     {"raise"},
 	"members":    admin.MembersActions,
 	"config":     {"check"},
-	"jobs":       {"forget"},
+	"jobs":       {"forget", "remove"},
 	"sessions":   {"list", "info", "kill"},
 	"pool":       poolcmd.Actions,
 	"move":       movecmd.Actions,

@@ -18,6 +18,8 @@ func samples() []Op {
 		JobAcquire{HoldAcquire{Names: []string{"job"}}, true, JobRun{"tick", 1000, 500, 9}, 7},
 		JobDone{"job", 77, JobRun{"tick", 1000, 500, 9}, 8, Credentials{position, secret}, "owner", true},
 		JobList{"job", 10, "j*"}, JobForget{"j*", "cursor", "why", "ada"},
+		JobMark{"job", 77, JobRun{"tick", 1000, 500, 9}, 8, Credentials{position, secret}, "owner", true},
+		JobListFailing{"job", 10, "j*"}, JobRemove{"j*", "cursor", "why", "ada"},
 		SessionOpen{secret, 10_000, "worker", []byte("meta"), true}, SessionKeepAlive{position, secret}, SessionClose{position, secret},
 		LockAcquire{"job", position, secret, "owner", 5000, 100}, LockRenew{"job", 77, 5000}, LockRelease{"job", 77, position, secret}, LockCancel{"job", position},
 		Set{name, []byte("me"), IfEqual, []byte("old"), Expiry{ExpiryAbsolute, -1}, SetReplyOld}, Get{name}, GetDelete{name},

@@ -104,6 +104,7 @@ func (o *JobAcquire) code(c *coder) {
 
 // JobDone marks a run, and releases the hold with the token if it still exists. The reply is OK,
 // also for a repetition and after a loss. It is OOM only if no JobAcquire has reserved the room.
+// From machine version 17 on, it is CONFLICT if the token was granted for another run.
 type JobDone struct {
 	Name  string `inspect:"lock"`
 	Token Token  `inspect:"token"`
@@ -133,8 +134,9 @@ func (o *JobDone) code(c *coder) {
 	c.Bool(&o.Close)
 }
 
-// JobList reads one page of the jobs that have succeeded, in no particular order. The reply is a
-// map with "cursor", which is empty after the last page, and "jobs".
+// JobList reads one page of the jobs, in no particular order. The reply is a map with "cursor",
+// which is empty after the last page, and "jobs". Before machine version 17, it has only the jobs
+// whose last success is still marked.
 type JobList struct {
 	Cursor string `inspect:"cursor"` // the last name of the previous page
 	Count  int64  `inspect:"count"`  // at most MaxListCount
@@ -153,6 +155,7 @@ func (o *JobList) code(c *coder) { c.Text(&o.Cursor); c.Int(&o.Count); c.Text(&o
 // periods whose job matches it. The reply is a map with "removed" and "cursor", which is empty
 // after the last slice. Without a cursor it removes nothing, and returns one that covers only the
 // marks that exist then. A late copy of any of these commands therefore spares later marks.
+// From machine version 17 on, it also removes the room that lost runs with these names reserve.
 type JobForget struct {
 	Match  string `inspect:"match"`
 	Cursor string `inspect:"cursor"`
@@ -181,15 +184,16 @@ func init() {
 		}, noEvents)
 	introduce(versions.Jobs, "job_done", lock(func(o JobDone) string { return o.Name }), takes,
 		jobDoneProfile, noEvents)
-	introduce(versions.Jobs, "job_list", anywhere[JobList], keeps,
-		func(o JobList, p Profile) Profile {
-			return p.plus(len(o.Cursor) + len(o.Match)).in(ClassScan)
-		}, noEvents)
-	introduce(versions.Jobs, "job_forget", anywhere[JobForget], keeps,
-		func(o JobForget, p Profile) Profile {
-			return p.plus(len(o.Match) + len(o.Cursor) + len(o.Reason) + len(o.Actor)).
-				costing(2 * ExpireSlice)
-		}, noEvents)
+	introduce(versions.Jobs, "job_list", anywhere[JobList], keeps, jobListProfile, noEvents)
+	introduce(versions.Jobs, "job_forget", anywhere[JobForget], keeps, jobForgetProfile, noEvents)
+}
+
+func jobListProfile(o JobList, p Profile) Profile {
+	return p.plus(len(o.Cursor) + len(o.Match)).in(ClassScan)
+}
+
+func jobForgetProfile(o JobForget, p Profile) Profile {
+	return p.plus(len(o.Match) + len(o.Cursor) + len(o.Reason) + len(o.Actor)).costing(2 * ExpireSlice)
 }
 
 func jobDoneProfile(o JobDone, p Profile) Profile {

@@ -67,6 +67,7 @@ type PastHold struct {
 	Hold
 	Actor string `json:"actor,omitempty"`
 	Why   string `json:"why,omitempty"`
+	Run   Run    `json:"run,omitzero"`
 }
 
 // Action is what a holder did after its lock had expired.

@@ -19,7 +19,7 @@ const (
 // The texts of a row.
 const (
 	textName   = iota
-	textHolder // after the IDs and the owner, if the hold is native
+	textHolder // after the IDs, the owner and any run, if the hold is native
 	textReason
 	textActor
 	textWhy
@@ -48,7 +48,7 @@ func endingOf(reason string) ending {
 	return endExpired
 }
 
-// rowFlags has a row's ending in its lowest bits.
+// rowFlags has a row's ending in its lowest bits, and the outcome of a run above these constants.
 type rowFlags uint8
 
 const (
@@ -101,6 +101,7 @@ func (b *block) hold(r *row) PastHold {
 		past.Session, past.Holder = cutID(past.Holder)
 		end := 1 + int(past.Holder[0])
 		past.Owner, past.Holder = past.Holder[1:end], past.Holder[end:]
+		past.Run, past.Holder = cutRun(past.Holder, r.flags.outcome())
 	}
 	if r.client > 0 {
 		past.Client = b.clients[r.client-1]
@@ -130,6 +131,7 @@ func (b *block) add(key string, database uint8, past *PastHold, used uint8, flag
 	if !past.ID.IsZero() {
 		texts, r.flags = appendID(appendID(texts, past.ID), past.Session), r.flags|rowNative
 		texts = append(append(texts, uint8(len(past.Owner))), past.Owner...)
+		texts, r.flags = past.Run.appendTo(texts), r.flags.withOutcome(past.Run.Outcome)
 	}
 	texts = append(texts, past.Holder...)
 	r.bounds[textReason] = uint16(len(texts))
@@ -172,7 +174,7 @@ func (k *knowledge) keep(class classHash, name command.Name, past *PastHold, use
 	}
 	key := clip(name.Key, command.MaxNameBytes)
 	b := history.open(class, len(key)+maxIDBytes+len(past.Owner)+len(past.Holder)+
-		len(past.Reason)+len(past.Actor)+len(past.Why))
+		len(past.Reason)+len(past.Actor)+len(past.Why)+past.Run.maxBytes())
 	before := b.size()
 	b.add(key, name.Database, past, used, rowFlags(ending))
 	if grown := b.size() - before; grown > 0 {

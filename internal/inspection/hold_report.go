@@ -80,14 +80,11 @@ func (h *Holds) find(wanted *Overrun, confirm bool) *HoldReport {
 func (h *Holds) ofLock(query *HoldQuery, index uint64) *HoldReport {
 	report, blocks := h.copyLock(query, index)
 	// An overrun's hold is a loss even if its row was evicted, or took a shortened TTL for a release.
-	late := map[Cursor]*Hold{}
+	late := map[Cursor]*PastHold{}
 	for i := range report.Overruns {
-		late[report.Overruns[i].Hold.cursor()] = &report.Overruns[i].Hold
+		late[report.Overruns[i].Hold.cursor()] = &PastHold{Hold: report.Overruns[i].Hold}
 	}
 	rows := HoldReport{Clock: report.Clock}
-	for _, hold := range late {
-		rows.Holds = append(rows.Holds, PastHold{Hold: *hold})
-	}
 	for _, b := range slices.Backward(blocks) {
 		for i := len(b.rows) - 1; i >= 0; i-- {
 			switch r := &b.rows[i]; {
@@ -98,12 +95,17 @@ func (h *Holds) ofLock(query *HoldQuery, index uint64) *HoldReport {
 			default:
 				if past := b.hold(r); late[past.cursor()] == nil {
 					rows.Holds = append(rows.Holds, past)
+				} else {
+					late[past.cursor()].Run = past.Run
 				}
 			}
 		}
 		if len(rows.Holds) > 2*MaxOverruns {
 			rows.page(query)
 		}
+	}
+	for _, past := range late {
+		rows.Holds = append(rows.Holds, *past)
 	}
 	report.Holds, report.More = rows.Holds, rows.More
 	return report

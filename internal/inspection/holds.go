@@ -169,6 +169,8 @@ func (h *Holds) follow(request *fsm.TraceRequest, steps []fsm.TraceStep) {
 			h.reservationEnded(step)
 		case fsm.TraceEnd:
 			h.nativeEnded(step)
+		case fsm.TraceLateMark:
+			h.markedLate(step.Name.Key, step.Token)
 		}
 		members = i + 1
 	}
@@ -379,7 +381,7 @@ func (h *Holds) nativeEnded(step *fsm.TraceStep) {
 	past := PastHold{Hold: Hold{
 		Token: step.Token, ID: step.Hold, Session: step.Session, Since: step.Since, Ended: step.Ended,
 		TTLMs: step.TTLMs, Reason: step.Reason,
-	}}
+	}, Run: runOf(step)}
 	if isExpiry(step.Reason) && step.Ended < step.Deadline { // its session agreed to end early
 		past.TTLMs -= int64(step.Deadline - step.Ended)
 	}

@@ -71,6 +71,7 @@ func parseJobDone(r request) (Call, *command.Reply) {
 	op := command.JobDone{Name: string(r.argv[1])}
 	var hold command.HoldRef
 	var job jobOptions
+	keepsLock := false
 	o := holdOptions(r.database, "JOB.DONE", r.argv, 3, &hold)
 	for o.more() {
 		switch {
@@ -78,6 +79,8 @@ func parseJobDone(r request) (Call, *command.Reply) {
 			o.session(&op.By), o.text("owner", "an owner", command.MaxOwnerBytes, &op.Owner):
 		case o.flag("close"):
 			op.Close = true
+		case o.flag("hold"):
+			keepsLock = true
 		default:
 			o.unknown()
 		}
@@ -88,32 +91,62 @@ func parseJobDone(r request) (Call, *command.Reply) {
 		o.fail(errorf("JOB.DONE needs the token of the grant, not its waiter ID"))
 	case job.run.Tick == "" && op.Began == 0:
 		o.fail(errorf("JOB.DONE with PERIOD needs BEGAN with the began_ms of the grant"))
+	case op.Close && keepsLock:
+		o.fail(errorf("JOB.DONE takes either HOLD or CLOSE, because a close ends the hold"))
 	case op.Close && op.By.Session.IsZero():
 		o.fail(errorf("JOB.DONE takes CLOSE only together with SESSION"))
 	}
 	o.check(job.authorize(r, op.Name))
 	op.Token, op.Run = hold.Token, job.run
-	return Call{Op: op}, o.problem()
+	if !keepsLock {
+		return Call{Op: op}, o.problem()
+	}
+	if !o.failed {
+		o.check(r.service.checkEarlyMarks())
+	}
+	return Call{Op: command.JobMark(op)}, o.problem()
+}
+
+// checkEarlyMarks refuses JOB.DONE with HOLD below machine version 17. The node would refuse the op
+// too, but while a member is silent it first waits for a raise, which would delay the renewals and
+// the final JOB.DONE of the connection.
+func (s *Service) checkEarlyMarks() *command.Reply {
+	if s.hasEarlyMarks.Load() {
+		return nil
+	}
+	if version := s.node.Status().MachineVersion; version < command.VersionFailures {
+		return new(errorf("JOB.DONE with HOLD needs machine version %d, and the cluster has version "+
+			"%d; nothing was done; repeat it without HOLD when the work ends",
+			command.VersionFailures, version))
+	}
+	s.hasEarlyMarks.Store(true)
+	return nil
 }
 
 // parseJobList parses JOB.LIST.
 func parseJobList(r request) (Call, *command.Reply) {
 	var op command.JobList
-	count := uint64(DefaultCount)
+	count, failing := uint64(DefaultCount), false
 	o := &options{command: "JOB.LIST", left: r.argv[1:]}
 	for o.more() {
-		if !o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor) &&
-			!o.number("count", 1, command.MaxListCount, &count) &&
-			!o.text("match", "a pattern", command.MaxPatternBytes, &op.Match) {
+		switch {
+		case o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor),
+			o.number("count", 1, command.MaxListCount, &count),
+			o.text("match", "a pattern", command.MaxPatternBytes, &op.Match):
+		case o.flag("failing"):
+			failing = true
+		default:
 			o.unknown()
 		}
 	}
 	op.Count = int64(count)
-	if r.who.Account.UsesAll() {
+	if r.who.Account.UsesAll() && !failing {
 		return Call{Op: op}, o.problem()
 	}
 	page := func(cursor string) command.Op {
-		op.Cursor = cursor
+		if op.Cursor = cursor; failing {
+			return command.JobListFailing(op)
+		}
 		return op
 	}
 	return Call{Wait: filteredList{page, op.Cursor, "jobs", r.who.Account}}, o.problem()
@@ -122,10 +155,15 @@ func parseJobList(r request) (Call, *command.Reply) {
 // parseJobForget parses JOB.FORGET.
 func parseJobForget(r request) (Call, *command.Reply) {
 	op := command.JobForget{Match: string(r.argv[1]), Actor: r.who.actor()}
+	statuses := false
 	o := &options{command: "JOB.FORGET", left: r.argv[2:]}
 	for o.more() {
-		if !o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason) &&
-			!o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor) {
+		switch {
+		case o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason),
+			o.text("cursor", "a cursor", command.MaxNameBytes, &op.Cursor):
+		case o.flag("status"):
+			statuses = true
+		default:
 			o.unknown()
 		}
 	}
@@ -142,9 +180,12 @@ func parseJobForget(r request) (Call, *command.Reply) {
 	default:
 		o.fail(NoName())
 	}
-	if op.Cursor != "" {
-		return Call{Op: op}, o.problem()
+	removal, what := command.Op(op), "began to remove marks of jobs"
+	if statuses {
+		removal, what = command.JobRemove(op), "began to remove statuses of jobs"
 	}
-	return r.logged(op, "began to remove marks of jobs", "match", op.Match, "reason", op.Reason),
-		o.problem()
+	if op.Cursor != "" {
+		return Call{Op: removal}, o.problem()
+	}
+	return r.logged(removal, what, "match", op.Match, "reason", op.Reason), o.problem()
 }

@@ -228,5 +228,12 @@ func (v holdView) pastHold(past *inspection.PastHold) command.Reply {
 		text("actor"), text(past.Actor),
 		text("why"), text(past.Why),
 	)
+	if run := &past.Run; run.Outcome != 0 {
+		row.Elements = append(row.Elements,
+			text("outcome"), text(run.Outcome.String()),
+			text("tick"), command.Bulk(run.Tick),
+			text("period_ms"), command.Integer(run.PeriodMs),
+		)
+	}
 	return row
 }

@@ -51,6 +51,8 @@ type Service struct {
 	inspector     inspection.Node
 	recorder      *inspection.Recorder
 
+	hasEarlyMarks atomic.Bool // see checkEarlyMarks
+
 	scanning chan struct{} // held during a scan of all names
 
 	leaseRefusals   leaseRefusals

@@ -106,6 +106,30 @@ func TestMarkIsAcceptedAfterLoss(t *testing.T) {
 	})
 }
 
+func TestEarlyMarkNeedsVersion17AndNeverReleases(t *testing.T) {
+	atServedVersions(t, nil, func(t *testing.T, d *door) {
+		g := d.dial()
+		call := g.callJob("job", "TICK 1")
+		done := call.done(g.grant(call.acquire("")))
+		early, before := strings.Replace(done, "CLOSE", "HOLD", 1), d.node.Entries()
+		g.wantPrefix(done+" HOLD", "-ERR ")
+		if d.node.Status().MachineVersion < command.VersionFailures {
+			g.wantPrefix(early, "-ERR JOB.DONE with HOLD needs machine version 17")
+			if added := d.node.Entries() - before; added != 0 {
+				t.Errorf("%d entries were added", added)
+			}
+			g.wantPrefix(g.callJob("job", "TICK 1").acquire(""), "-HELD ")
+		} else {
+			g.want(early, "+OK")
+			g.wantPrefix(g.callJob("job", "TICK 1").acquire(""), "-DONE ")
+		}
+		g.wantPrefix(g.callJob("job", "TICK 2").acquire(""), "-HELD ")
+		g.want(done, "+OK")
+		g.wantPrefix(g.callJob("job", "TICK 1").acquire(""), "-DONE ")
+		g.callJob("job", "TICK 2").succeed()
+	})
+}
+
 func TestMarkLasts26HoursByDefault(t *testing.T) {
 	atServedVersions(t, nil, func(_ *testing.T, d *door) {
 		g, keep := d.dial(), 26*time.Hour
@@ -294,8 +318,29 @@ func TestOperatorsListAndForgetJobs(t *testing.T) {
 	}
 	cursor := textField(t, ops.do("JOB.FORGET a:* REASON again"), "cursor")
 	ops.wantShown("JOB.FORGET a:* REASON again CURSOR "+cursor, `"cursor" "" "removed" :2`, "-")
-	ops.wantShown("JOB.LIST", "b:2", "a:")
+	ops.wantShown("JOB.LIST MATCH a:*", `"marks" :0`, `"marks" :1`)
 	a.callJob("a:1", "TICK t").succeed()
+}
+
+func TestUsersSeeAndRemoveOnlyTheirFailingJobs(t *testing.T) {
+	t.Parallel()
+	_, login := openWithTenants(t)
+	ops, a := login("ops"), login("a")
+	ops.callJob("a:good", "TICK t").succeed()
+	for _, name := range []string{"a:bad", "b:bad"} {
+		failed := ops.callJob(name, "TICK t")
+		ops.grant(failed.acquire(""))
+		ops.want("SESSION.CLOSE "+strings.TrimPrefix(failed.session, "SESSION "), "+OK")
+	}
+	ops.wantShown("JOB.LIST FAILING", "b:bad", "a:good")
+	a.wantShown("JOB.LIST FAILING", "a:bad", "b:")
+	a.wantShown("JOB.LIST MATCH b:bad", "jobs", "b:")
+	a.wantShown("LOCK.HISTORY a:bad", `"outcome" "failed" "tick" "t"`, "succeeded")
+	a.wantPrefix("JOB.FORGET b:bad REASON r STATUS", "-NOPERM ")
+	const remove = "JOB.FORGET a:* REASON retired STATUS"
+	ops.wantShown(remove+" CURSOR "+textField(t, ops.do(remove), "cursor"), `"removed" :2`, "-")
+	ops.wantShown("JOB.LIST FAILING", "b:bad", "a:")
+	a.wantPrefix(a.callJob("a:good", "TICK t").acquire(""), "-DONE ")
 }
 
 // The runs of one connection share their commits, as plain acquires and closes do.

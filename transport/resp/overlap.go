@@ -53,11 +53,20 @@ func (o *overlap) needsOrder(op command.Op) bool {
 	if kind := op.Kind(); kind == command.KindHoldCheck || kind == command.KindSessionRenew {
 		return !o.checks
 	}
-	if _, finishesJob := op.(command.JobDone); finishesJob {
+	if marksRun(op) {
 		return false
 	}
 	numbered, ok := op.(command.Numbered)
 	return !ok || !acquiresLock(numbered.Op) && numbered.Op.Kind() != command.KindHoldRelease
+}
+
+// marksRun reports whether op is a JOB.DONE.
+func marksRun(op command.Op) bool {
+	switch op.(type) {
+	case command.JobDone, command.JobMark:
+		return true
+	}
+	return false
 }
 
 // mayOverlap reports whether the batch may run concurrently. Quotas and tracking identify a

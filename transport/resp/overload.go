@@ -65,7 +65,6 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 		if job, isJob := op.(command.JobAcquire); isJob {
 			acquire, ok = job.Acquire, true
 		}
-		_, finishesJob := op.(command.JobDone)
 		if ok {
 			load.own.Acquires++
 			load.own.Names += int64(len(acquire.Names))
@@ -77,7 +76,7 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 			c.overload.client.ObserveCancel()
 		}
 		c.overload.client.ObserveRequest(len(slots[i].request),
-			ok || finishesJob || kind == command.KindHoldRelease || kind == command.KindHoldCancel)
+			ok || marksRun(op) || kind == command.KindHoldRelease || kind == command.KindHoldCancel)
 	}
 	load.heavy = c.server.overload.Begin(&c.overload.client, load.own)
 	return load

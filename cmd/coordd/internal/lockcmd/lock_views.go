@@ -81,6 +81,11 @@ type pastHolderView struct {
 	TTLMs   int64        `json:"ttl_ms,omitempty"`
 	Origin  *originView  `json:"origin,omitempty"`
 	Overrun *overrunView `json:"overrun,omitempty"`
+
+	// These are set for the run of a job.
+	Outcome  string `json:"outcome,omitempty"`
+	Tick     string `json:"tick,omitempty"`
+	PeriodMs int64  `json:"period_ms,omitempty"`
 }
 
 func viewOfLock(info client.LockInfo) lockView {

@@ -297,9 +297,9 @@ func (f *field) wordsOf(value any, g *given) (words []string, wrong string) {
 	case pairs:
 		return f.pairWords(value)
 	case cursorText:
-		encoded, _ := value.(string)
+		encoded, isText := value.(string)
 		decoded, err := base64.RawURLEncoding.DecodeString(encoded)
-		if err != nil {
+		if !isText || err != nil {
 			return nil, "must be the cursor of the previous page"
 		}
 		if len(decoded) == 0 {

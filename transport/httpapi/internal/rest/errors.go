@@ -44,7 +44,7 @@ var errorsOf = map[string][]command.Code{
 	"evictWorker":     {command.CodeNoPool, command.CodeNoWorker, command.CodeConflict},
 	"acquireLock":     {command.CodeLocked, command.CodeDone, command.CodeOutOfMemory},
 	"awaitLock":       {command.CodeDone},
-	"finishJob":       {command.CodeOutOfMemory},
+	"finishJob":       {command.CodeConflict, command.CodeOutOfMemory},
 	"describeLock":    errorsOfHolds,
 	"renewLock":       errorsOfHolds,
 	"releaseLock":     errorsOfHolds,

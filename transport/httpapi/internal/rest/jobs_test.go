@@ -33,7 +33,37 @@ func (s *service) jobs() {
 	for cursor, first := "", true; first || cursor != ""; first = false {
 		cursor = s.want(200, "POST", "/v1/jobs/forget", fmt.Sprintf(forget, cursor)).text("cursor")
 	}
-	s.want(200, "POST", acquireNightly, run)
+	token = s.want(200, "POST", acquireNightly, run).text("token")
+	s.jobStatus(token)
+}
+
+// jobStatus continues with a run that holds the lock, and makes the job show every field.
+func (s *service) jobStatus(token string) {
+	s.refuse(409, "conflict", "POST", finishNightly, `{"token":"`+token+`","tick":"tuesday"}`)
+	s.want(200, "POST", "/v1/locks/nightly/release", `{"hold":"`+token+`"}`)
+	token = s.want(200, "POST", acquireNightly,
+		`{"ttl_ms":9000,"tick":"tuesday","owner":"web-1"}`).text("token")
+	wantShown := func(path, field string, parts ...string) {
+		text := fmt.Sprint(s.want(200, "GET", path, "").body[field])
+		for _, part := range parts {
+			if !strings.Contains(text, part) {
+				s.t.Errorf("%s lacks %q: %s", path, part, text)
+			}
+		}
+	}
+	wantShown("/v1/jobs?failing=true", "jobs", "failures:1", "outcome:failed", "outcome:succeeded",
+		"reason:already_done", "client:web-1", "outcome:running period_ms:0 tick:tuesday token:"+token)
+	wantShown("/v1/locks/nightly/history", "history", "outcome:failed", "tick:monday")
+	s.want(204, "POST", finishNightly, `{"token":"`+token+`","tick":"tuesday","keep_lock":true}`)
+	s.refuse(409, "done", "POST", acquireNightly, `{"ttl_ms":9000,"tick":"tuesday"}`)
+	s.refuse(409, "held", "POST", acquireNightly, `{"ttl_ms":9000,"tick":"wednesday"}`)
+	wantShown("/v1/jobs?failing=true", "jobs", "[]")
+	const remove = `{"match":"nightly","reason":"retired","status":true,"cursor":%q}`
+	cursor := s.want(200, "POST", "/v1/jobs/forget", fmt.Sprintf(remove, "")).text("cursor")
+	last := s.want(200, "POST", "/v1/jobs/forget", fmt.Sprintf(remove, cursor))
+	if last.number("removed") != 1 {
+		s.t.Errorf("the removal returns %v", last.body)
+	}
 }
 
 func TestFailedRunIsRetried(t *testing.T) {
@@ -83,6 +113,7 @@ func TestWrongRunsAreRefused(t *testing.T) {
 		{finishNightly, `{"token":"5"}`, "tick"},
 		{finishNightly, `{"token":"5","period_ms":1000}`, "began_ms"},
 		{finishNightly, `{"token":"5","tick":"a","close":true}`, "session"},
+		{"/v1/jobs/forget", `{"match":"*","reason":"r","cursor":5}`, "cursor"},
 	} {
 		message := s.refuse(400, "bad_request", "POST", c.path, c.body).text("message")
 		if !strings.Contains(message, c.field) {

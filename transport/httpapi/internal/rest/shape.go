@@ -170,10 +170,11 @@ var (
 		{name: "holder", about: "human-readable description of the holder"}, pSession, pOwner, pClient,
 		pWaiter, pHolders})}
 	lockListShape = &shape{"LockList", "A page of names.", []property{pCursor, pPosition, pNow, {name: "locks", is: objects, of: lockSummaryShape, about: "names"}}}
-	pastShape     = &shape{"PastHolder", "A previous holder of a lock.", []property{
+	pastShape     = &shape{"PastHolder", "A previous holder of a lock.", join([]property{
 		pToken, pWaiter, pMode, pPermits, pSession, pOwner, pClient, pMeta, pWaited, pHeld, pSince,
 		{name: "ended_ms", is: aNumber, about: "cluster time at which it ended"}, pReason, pActor,
-		pWhy, pLockValue, pLastTTL, pOrigin, pSinceUnix, pEndedUnix, pBeganEarlier, pUnchecked}}
+		pWhy, pLockValue, pLastTTL, pOrigin, pSinceUnix, pEndedUnix, pBeganEarlier, pUnchecked},
+		runProperties)}
 	historyShape = &shape{"History", "The last holders of a lock.", join(holdReportProperties,
 		historyProperties,
 		[]property{{name: "history", is: objects, of: pastShape, about: "newest first"}})}
