@@ -34,6 +34,12 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-provider-redis-spring</artifactId>
+      <version>7.10.1</version>
+    </dependency>
+    <!-- The provider is not available in the version of the core. -->
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
       <version>7.13.0</version>
     </dependency>
     <!-- TCP_USER_TIMEOUT needs Netty's native transport. -->
