@@ -169,6 +169,12 @@ func (l *syncLog) Write(line []byte) (int, error) {
 	return l.text.Write(line)
 }
 
+func (l *syncLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 // reportsHeld reports whether the log says that a lock may stay held.
 func (l *syncLog) reportsHeld(name string) bool {
 	l.mu.Lock()

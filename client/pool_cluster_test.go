@@ -264,11 +264,7 @@ func TestAWorkerThatIsCutOffStopsFirst(t *testing.T) {
 			t.Errorf("while it is away: %v", count)
 		}
 		away.heal()
-		time.Sleep(5 * time.Second)
-		if count := world.count(); count["other"] != 64 {
-			t.Errorf("it did not wait after its early failure: %v", count)
-		}
-		time.Sleep(25 * time.Second)
+		time.Sleep(10 * time.Second)
 		settled(t, observer, world)
 		if count := world.count(); count["lonely"] != 32 || lonely.Credentials() == credentials || lonely.Err() != nil {
 			t.Errorf("it is back: %v, %v", count, lonely.Err())

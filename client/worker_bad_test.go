@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -39,8 +40,40 @@ func TestUnhealthyWorkerHandsOverAndReturns(t *testing.T) {
 		wantOwnedAfter(t, 9*time.Second, workers[0], 16)
 		wantOwnedAfter(t, 6*time.Second, workers[0], 0)
 		failing[0].Store(false)
-		wantOwnedAfter(t, 8*time.Second, workers[0], 0)
-		wantOwnedAfter(t, 40*time.Second, workers[0], 16)
+		wantOwnedAfter(t, 8*time.Second, workers[0], 16)
+	})
+}
+
+func TestWorkerThatFailsTwiceLogsItsWait(t *testing.T) {
+	t.Parallel()
+	inPool(t, func(t *testing.T, _ *served, pool func() *client.Pool) {
+		joinChecked(t, pool, 3)
+		time.Sleep(2 * time.Minute)
+		var failing atomic.Bool
+		var logged syncLog
+		worker := join(t, pool(), client.WorkerConfig{
+			ID: "flapping", Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+			Healthy: func(context.Context) error {
+				if failing.Load() {
+					return errors.New("no database")
+				}
+				return nil
+			},
+		}, nil)
+		for range 2 {
+			wantOwnedAfter(t, 5*time.Second, worker, 16)
+			if strings.Contains(logged.String(), "remaining=") {
+				t.Errorf("before its wait, the worker logged %s", logged.String())
+			}
+			failing.Store(true)
+			wantOwnedAfter(t, 15*time.Second, worker, 0)
+			failing.Store(false)
+		}
+		wantOwnedAfter(t, 20*time.Second, worker, 0)
+		wantOwnedAfter(t, 20*time.Second, worker, 16)
+		if strings.Count(logged.String(), "remaining=") != 1 {
+			t.Errorf("the worker logged %s", logged.String())
+		}
 	})
 }
 

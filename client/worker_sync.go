@@ -185,6 +185,11 @@ func (w *Worker) take(result exchange) error {
 	}
 	w.act(actions)
 	w.setReportInterval(f.Duration("report_ms"))
+	if wait := f.Duration("wait_ms"); wait > 0 {
+		w.log.waiting(slog.LevelWarn,
+			"waiting for a share, because this worker or the one it replaces has failed repeatedly",
+			"remaining", wait.Round(time.Second))
+	}
 	return nil
 }
 

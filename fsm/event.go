@@ -28,6 +28,9 @@ const (
 
 	EventPoolChanged EventType = 32 // a pool has another Version; with Reason deleted there is no such pool any more
 	EventPoolWorker  EventType = 33 // a pool's worker, the Holder, has joined, left or been lost: Reason
+	// EventPoolPartition reports that an operator has parked, resumed, pinned or unpinned a pool's
+	// Partition; Reason says which. Why is the reason for parking, and Holder the worker of a pin.
+	EventPoolPartition EventType = 34
 )
 
 // String is the event's name in JSON and for people.
@@ -69,6 +72,8 @@ func (t EventType) String() string {
 		return "pool_changed"
 	case EventPoolWorker:
 		return "pool_worker"
+	case EventPoolPartition:
+		return "pool_partition"
 	}
 	return "unknown"
 }
@@ -100,7 +105,9 @@ func (t EventType) OfOwners() bool {
 // Event is something that an entry did, as a value. The node wakes waiters by it, and the log inspector prints it.
 // Its strings and Metadata may refer to a larger block of memory. Copy them to keep many for long.
 type Event struct {
-	Type     EventType
+	Type      EventType
+	Partition uint32 // of an EventPoolPartition
+
 	Name     command.Name
 	Token    command.Token
 	Holder   string // with Began and Ended: the Redis value, or "session 812-3" and the like

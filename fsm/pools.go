@@ -15,6 +15,7 @@ type pool struct {
 	before poolRecord
 	chunks []chunkRecord // by number; those that were looked at
 	copied []bool        // whether a chunk is this command's own
+	reason string        // for the event of the new version; empty unless the settings have changed
 }
 
 // findPool brings a pool up to the entry's instant before a command looks at it: whose session has ended is no worker any more, a reservation that is over
@@ -105,7 +106,7 @@ func (p *pool) close() {
 	}
 	s.pools.Put(p.name, p.record)
 	if p.record.version != p.before.version {
-		p.e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: p.name}, Version: p.record.version})
+		p.e.poolChanged(p.name, p.record.version, p.reason)
 	}
 	p.before = p.record
 }
@@ -228,14 +229,4 @@ func (p *pool) setDue(at command.Instant) {
 		p.record.changing = 0
 	}
 	p.change()
-}
-
-// tell has an event about a worker.
-func (p *pool) tell(worker string, session command.SessionID, reason string) {
-	p.tellEviction(worker, session, reason, command.PoolEvict{})
-}
-
-// tellEviction names the operator too.
-func (p *pool) tellEviction(worker string, session command.SessionID, reason string, by command.PoolEvict) {
-	p.e.event(Event{Type: EventPoolWorker, Name: command.Name{Key: p.name}, Holder: worker, Session: session, Reason: reason, Actor: by.Actor, Why: by.Reason})
 }

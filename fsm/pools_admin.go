@@ -42,7 +42,7 @@ func (e *effects) createPool(op command.PoolCreate) command.Reply {
 	record := poolRecord{incarnation: e.position, partitions: op.Partitions, settings: op.Settings, version: 1, staffed: 1}
 	s.pools.Put(op.Pool, record)
 	s.targets.Put(op.Pool, targetRecord{empty})
-	e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: op.Pool}, Version: record.version})
+	e.poolChanged(op.Pool, record.version, reasonCreated)
 	return e.view().poolReply(op.Pool, record, false)
 }
 
@@ -104,7 +104,7 @@ func (e *effects) alterPool(op command.PoolAlter) command.Reply {
 	}
 	if settings != p.record.settings {
 		rule := settings.Zones != p.record.settings.Zones
-		p.record.settings = settings
+		p.record.settings, p.reason = settings, reasonAltered
 		p.change()
 		if rule {
 			e.m.state.targets.Put(p.name, targetRecord{p.target().Zoned(ring.Zones(settings.Zones))})
@@ -140,7 +140,7 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	}
 	p.removeLoads()
 	if s.atLeast(versions.Jobs) {
-		s.removeFailures(op.Pool)
+		p.removeFailures()
 	}
 	s.policies.Remove(op.Pool)
 	s.targets.Remove(op.Pool)
@@ -184,11 +184,21 @@ func (e *effects) pin(op command.PoolPin) command.Reply {
 	case op.Worker != "" && !s.pins.Has(key) && len(s.pinsOf(op.Pool)) >= command.MaxPins:
 		return command.Errorf(command.CodeLimit, "pool %s has %d pins, which is the limit", quote(op.Pool), command.MaxPins)
 	case op.Worker == "":
-		s.pins.Remove(key)
+		p.unpin(key)
 	default:
-		s.pins.Put(key, op.Worker)
+		if old, _ := s.pins.Put(key, op.Worker); old != op.Worker {
+			p.tellPartition(op.Partition, Event{Reason: reasonPinned, Holder: op.Worker})
+		}
 	}
 	p.retargetOrphans()
 	p.advance()
 	return command.OK()
+}
+
+func (p *pool) unpin(key pinKey) {
+	pins := p.e.m.state.pins
+	before := pins.Len()
+	if pins.Remove(key); pins.Len() < before {
+		p.tellPartition(key.partition, Event{Reason: reasonUnpinned})
+	}
 }

@@ -164,9 +164,10 @@ func TestLoadIsBalancedAroundBasicWorker(t *testing.T) {
 func TestOperatorsSeeWhyWorkersDoNotServe(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, NewestVersion, 5, unit{})
-	f.add(unit{lifetime: 5 * second})
-	f.run(17 * second)
-	f.units[5].lifetime = 0
+	looping := f.add(unit{lifetime: 5 * second})
+	f.until(minute, func() bool { return looping.starts == 3 })
+	looping.lifetime = 0
+	f.run(2 * second)
 	f.units[0].unhealthy = true
 	f.crash(f.units[1])
 	f.add(unit{unhealthy: true})
@@ -182,7 +183,7 @@ func TestOperatorsSeeWhyWorkersDoNotServe(t *testing.T) {
 	}
 	want := "[unhealthy silent active active active waiting unhealthy starting]"
 	unserved := int64(f.owned(f.units[0]) + f.owned(f.units[1]))
-	wantFailures := PoolFailures{Silent: 1, Unhealthy: 2, Waiting: 1, Lost: 1, Unserved: unserved}
+	wantFailures := PoolFailures{Silent: 1, Unhealthy: 2, Waiting: 1, Lost: 2, Unserved: unserved}
 	if got := f.w.log.m.Pools()[0].Failures; fmt.Sprint(statuses) != want || got != wantFailures {
 		t.Errorf("got %+v and %s", got, shown(info))
 	}
@@ -303,9 +304,18 @@ func (s *scenario) fillFailureTables() {
 		command.SessionClose{Session: dies.Session, SecretHash: scenarioSecret},
 		command.PoolPark{Pool: name, Partition: 1, Reason: "why", Actor: "who"},
 		command.PoolResume{Pool: name, Partition: 2}, command.PoolInfo{Pool: name})
+
+	s.seal(command.SessionOpen{SecretHash: scenarioSecret, TTLMilliseconds: command.MinSessionTTL},
+		command.PoolResumeBy{Pool: name, Partition: 3, Actor: "who"})
+	cutOff := dies
+	cutOff.Worker, cutOff.Session = "cut off", command.SessionID{Index: s.index}
+	s.seal(command.PoolJoin{Member: cutOff, Weight: 1},
+		command.Outages{TotalMilliseconds: s.machine.state.outages + command.MinSessionTTL})
+	s.now = s.now.Add(command.MinSessionTTL)
+	s.seal(command.PoolResumeBy{Pool: name, Partition: 3, Actor: "who"}, command.PoolInfo{Pool: name})
 }
 
-// failures checks that the tables of machine version 16 describe only what exists.
+// failures checks that the tables about failures describe only what exists.
 func (c *consistency) failures(s *state) {
 	s.conditions.All(func(k workerKey, r conditionRecord) bool {
 		w, member := s.workers.Get(k)
@@ -327,10 +337,38 @@ func (c *consistency) failures(s *state) {
 			"%d marks of grants in %s", len(marks), name)
 		return true
 	})
+	c.streaks(s)
 	s.parked.All(func(k pinKey, _ parkRecord) bool {
 		part := s.partOf(k.pool, int(k.partition))
 		c.expect(s.pools.Has(k.pool) && (part.owner == "" || part.draining != 0),
 			"%+v is parked, and is %+v", k, part)
+		return true
+	})
+}
+
+// streaks checks the tables of machine version 17 against each other and the targets.
+func (c *consistency) streaks(s *state) {
+	streaks := map[string]uint32{}
+	s.streaks.All(func(k workerKey, r streakRecord) bool {
+		streaks[k.pool]++
+		c.expect(r.failures > 0 && r.waitMs <= maxWaitMs && (r.waitMs == 0 || r.failures > 1) &&
+			s.streakEnds.Has(streakEndKey{k.pool, r.vacant, r.until, k.worker}),
+			"streak %+v of %+v", r, k)
+		return true
+	})
+	c.expect(s.streakEnds.Len() == s.streaks.Len() && s.poolStreaks.Len() == len(streaks),
+		"%d streaks have %d ends, in %d pools", s.streaks.Len(), s.streakEnds.Len(), len(streaks))
+	s.poolStreaks.All(func(name string, r poolStreaksRecord) bool {
+		c.expect(s.pools.Has(name) && r.streaks == streaks[name] && r.streaks <= maxStreaks,
+			"%s has %d streaks and %+v", name, streaks[name], r)
+		return true
+	})
+	s.shares.All(func(k workerKey, _ command.Instant) bool {
+		c.expect(s.pools.Has(k.pool) && s.hasShare(k.pool, k.worker), "%+v has no share", k)
+		return true
+	})
+	s.outageLosses.All(func(name string, lost []lostWorker) bool {
+		c.expect(s.pools.Has(name) && len(lost) <= lostListed, "losses of %s: %+v", name, lost)
 		return true
 	})
 }

@@ -272,6 +272,15 @@ func (f *fleet) info(field string) int64 {
 	return value.Integer
 }
 
+// list returns a list from POOL.INFO.
+func (f *fleet) list(field string) []command.Reply {
+	value, _ := f.w.log.must(command.PoolInfo{Pool: "p"})[0].Lookup(field)
+	return value.Elements
+}
+
+// failures returns the count of failures in a row that is stored for an ID.
+func (f *fleet) failures(id string) int { return int(f.w.log.m.state.streakOf("p", id).failures) }
+
 // besideVersion15 plays a scenario with the rules of release 0.14 and with the newest ones.
 func besideVersion15[T any](t *testing.T, name string, play func(version uint32) T) (old, got T) {
 	t.Helper()

@@ -56,6 +56,7 @@ func (p *pool) retarget(members []ring.Member) {
 		return // limits were checked when workers joined and pins were set; the old target stays a target
 	}
 	if !next.Equal(p.target()) {
+		p.noteShares(next)
 		s.targets.Put(p.name, targetRecord{next})
 		p.change()
 	}

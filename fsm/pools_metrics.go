@@ -74,12 +74,12 @@ func (h *Machine) Pools() (all []PoolStats) {
 
 func (s *reader) poolStats(name string, record poolRecord) PoolStats {
 	n := s.census(name, record, s.partitionsOf(name, record))
+	problems := s.poolProblems(name, n, s.now)
 	stats := PoolStats{
-		Name: name, Partitions: int64(record.partitions), Unowned: n.free,
+		Name: name, Partitions: int64(record.partitions), Unowned: n.free - problems.freeParked,
 		Moving: n.draining + n.waiting, Preparing: n.preparing, Draining: n.draining,
-		Overdue: n.overdue, Failures: s.poolFailures(name, n, s.now),
+		Overdue: n.overdue, Failures: problems.PoolFailures,
 	}
-	stats.Unowned -= stats.Failures.freeParked
 	for id, w := range s.workersOf(name) {
 		stats.Load += n.ofWorker[id].load
 		switch w.state {

@@ -13,17 +13,28 @@ import (
 // worker from blocking the others: one worker gets at most three quarters of the slots, and an
 // overdue drain counts only towards its owner's share. The second rule covers several hung workers
 // and a limit of one. Neither applies before versions.Isolation.
+//
+// From versions.Failures on, a worker whose share is full of overdue drains may have one further
+// drain, which takes no slot. Its hung functions then keep only their own partitions.
 type moveSlots struct {
 	free      int // negative if the limit is exceeded
 	perWorker int
-	moving    []int // by the number of the owner
+	// By the number of the owner. stuck has its overdue drains if they fill its share, and else 0.
+	moving, stuck []int
 }
 
-func (m *moveSlots) allows(owner int) bool { return m.free > 0 && m.moving[owner] < m.perWorker }
+func (m *moveSlots) allows(owner int) bool {
+	if m.stuck[owner] > 0 {
+		return m.moving[owner] == m.stuck[owner]
+	}
+	return m.free > 0 && m.moving[owner] < m.perWorker
+}
 
 func (m *moveSlots) take(owner int) {
 	m.moving[owner]++
-	m.free--
+	if m.stuck[owner] == 0 {
+		m.free--
+	}
 }
 
 // ownerMoves counts the partitions of one worker.
@@ -47,17 +58,36 @@ func (p *pool) countDrain(w *ownerMoves, since command.Instant) {
 
 // slotsAfterDrains returns the slots that the current drains leave.
 func (p *pool) slotsAfterDrains(workers []ownerMoves) moveSlots {
-	slots := moveSlots{free: p.moves(), perWorker: p.moves(), moving: make([]int, len(workers))}
+	s := p.e.m.state
+	slots := moveSlots{
+		free: p.moves(), perWorker: p.moves(),
+		moving: make([]int, len(workers)), stuck: make([]int, len(workers)),
+	}
 	owners := 0
-	for number, w := range workers {
-		slots.moving[number] = w.draining
-		slots.free -= w.draining - w.overdue
+	for _, w := range workers {
 		owners += min(1, w.owned)
 	}
-	if owners > 1 && p.e.m.state.atLeast(versions.Isolation) {
+	if owners > 1 && s.atLeast(versions.Isolation) {
 		slots.perWorker = max(1, p.moves()*3/4)
 	}
+	for number, w := range workers {
+		slots.moving[number] = w.draining
+		if w.overdue >= slots.perWorker && s.atLeast(versions.Failures) {
+			slots.stuck[number] = w.overdue
+		} else {
+			slots.free -= w.draining - w.overdue
+		}
+	}
 	return slots
+}
+
+// drainsHalf reports whether a worker drains at least half of what it owns. From versions.Failures
+// on, overdue partitions count neither as draining nor as owned.
+func (p *pool) drainsHalf(w ownerMoves) bool {
+	if p.e.m.state.atLeast(versions.Failures) {
+		w.draining, w.owned = w.draining-w.overdue, w.owned-w.overdue
+	}
+	return w.draining >= (w.owned+1)/2
 }
 
 // beginMoves starts the preparations and drains for which there are slots. waiting lists the
@@ -69,7 +99,7 @@ func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves, nextRevie
 	waiting, owners = p.warmUp(waiting, owners, workers)
 	slots := p.slotsAfterDrains(workers)
 	for i, owner := range owners {
-		if w := &workers[owner]; slots.allows(owner) && w.draining < (w.owned+1)/2 {
+		if w := &workers[owner]; slots.allows(owner) && !p.drainsHalf(*w) {
 			part := p.part(waiting[i])
 			part.draining = max(1, p.e.m.state.now)
 			p.setPart(waiting[i], part)

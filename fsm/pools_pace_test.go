@@ -45,6 +45,68 @@ func TestHealthyWorkerLeavesBesideHungOnes(t *testing.T) {
 	}
 }
 
+// The worker releases each partition at once, unless its function hangs.
+func TestHungFunctionKeepsOnlyItsPartition(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		owned, hung int
+		moves       uint32
+	}{
+		{12, 4, 0}, {12, 11, 0}, {2, 1, 0}, {120, 23, 0}, {120, 24, 0}, {120, 40, 0}, {12, 4, 1},
+	} {
+		for _, warmup := range []int64{0, 100} {
+			t.Run(fmt.Sprintf("%+v warmup %d", test, warmup), func(t *testing.T) {
+				settings := command.PoolSettings{Drain: 500, Moves: test.moves}
+				w := newWorld(t, t, 3*test.owned, settings)
+				w.staff(3, command.PoolJoin{})
+				w.setPolicy(command.PoolPolicy{Warmup: warmup})
+				hung := map[int]bool{}
+				for i, part := range w.parts() {
+					if part.owner == "w0" && len(hung) < test.hung {
+						hung[i] = true
+					}
+				}
+				w.seal(command.PoolLeave{Member: w.member("w0")})
+				for range 5*test.hung + 3*test.owned {
+					w.renew()
+					w.pass(100)
+					release := command.PoolAcknowledge{Member: w.member("w0")}
+					for i, part := range w.parts() {
+						if part.owner == "w0" && part.draining != 0 && !hung[i] {
+							w.released[i] = true
+							release.Releases = append(release.Releases,
+								command.Release{Partition: uint32(i), Token: part.token})
+						}
+					}
+					w.seal(release)
+				}
+				if got := w.owners()["w0"]; got != test.hung {
+					t.Errorf("the worker keeps %d partitions", got)
+				}
+			})
+		}
+	}
+}
+
+// The hung worker keeps beginning drains, and none of them may hold the pool's only slot.
+func TestHungWorkerTakesNoFurtherSlots(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, t, 72, command.PoolSettings{Drain: 10_000, Moves: 1})
+	w.staff(3, command.PoolJoin{})
+	w.seal(command.PoolLeave{Member: w.member("w0")})
+	for range 50 {
+		w.renew()
+		w.pass(500)
+	}
+	w.seal(command.PoolLeave{Member: w.member("w1")})
+	for range 24 {
+		w.acknowledge("w1", false)
+	}
+	if stats := w.stats(); w.owners()["w1"] != 0 || stats.Draining != 3 || stats.Overdue != 2 {
+		t.Errorf("the owners are %v, with %+v", w.owners(), stats)
+	}
+}
+
 func TestHungNextOwnerLeavesSlotsForOtherPreparations(t *testing.T) {
 	w := newPolicyWorld(t, t, 72, 4, command.PoolPolicy{})
 	w.staff(2, command.PoolJoin{})

@@ -1,9 +1,12 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // parkRecord says who has parked a partition, and why. The partition keeps its place in the target.
@@ -89,60 +92,56 @@ func (e *effects) park(op command.PoolPark) command.Reply {
 	}
 	defer p.close()
 	s := e.m.state
+	key, r := pinKey{op.Pool, op.Partition}, parkRecord{op.Reason, op.Actor, s.now}
+	event := Event{Reason: reasonParked, Actor: op.Actor, Why: op.Reason}
 	switch {
 	case s.isParked(op.Pool, int(op.Partition)):
+		if !s.atLeast(versions.Failures) {
+			return command.OK()
+		}
+		old, _ := s.parked.Get(key)
+		if r.since = old.since; r != old { // otherwise it is a repeated command
+			s.parked.Put(key, r)
+			p.tellPartition(op.Partition, event)
+		}
 		return command.OK()
 	case len(s.parkedOf(op.Pool)) >= command.MaxParked:
 		return command.Errorf(command.CodeLimit, "pool %s has %d parked partitions, which is the limit",
 			quote(op.Pool), command.MaxParked)
 	}
-	s.parked.Put(pinKey{op.Pool, op.Partition}, parkRecord{op.Reason, op.Actor, s.now})
+	s.parked.Put(key, r)
+	p.tellPartition(op.Partition, event)
 	p.change()
 	p.clearBlame(s.blameOf(p.name).explainedBy(op.Partition)...)
 	p.advance()
 	return command.OK()
 }
 
-func (e *effects) resume(op command.PoolResume) command.Reply {
+func (e *effects) resume(op command.PoolResumeBy) command.Reply {
+	if len(op.Actor) > command.MaxOperatorBytes {
+		return command.Errorf(command.CodeLimit,
+			"an operator's name has at most %d bytes; this one has %d", command.MaxOperatorBytes,
+			len(op.Actor))
+	}
 	p, problem := e.findPartition(op.Pool, op.Partition)
 	if problem != nil {
 		return *problem
 	}
 	defer p.close()
-	if s := e.m.state; s.isParked(op.Pool, int(op.Partition)) {
-		s.parked.Remove(pinKey{op.Pool, op.Partition})
+	s, key := e.m.state, pinKey{op.Pool, op.Partition}
+	event := Event{Reason: reasonResumed, Actor: op.Actor}
+	switch {
+	case s.isParked(op.Pool, int(op.Partition)):
+		r, _ := s.parked.Get(key)
+		s.parked.Remove(key)
+		event.Why = r.reason
+		p.tellPartition(op.Partition, event)
 		p.change()
+	case slices.ContainsFunc(s.blameOf(p.name).suspects(),
+		func(b blamedPartition) bool { return b.partition == op.Partition }):
+		p.tellPartition(op.Partition, event)
 	}
 	p.clearBlame(op.Partition)
 	p.advance()
 	return command.OK()
-}
-
-// failureTables are the tables that machine version 16 added to pools.
-type failureTables struct {
-	conditions *table.Map[workerKey, conditionRecord]
-	trust      *table.Map[string, trustRecord]
-	blame      *table.Map[string, blameRecord]
-	grantMarks *table.Map[string, []grantMark]
-	parked     *table.Map[pinKey, parkRecord]
-}
-
-func newFailureTables(j *table.Journal) failureTables {
-	return failureTables{
-		newConditionTable(j), newTrustTable(j), newBlameTable(j), newGrantMarkTable(j), newParkTable(j),
-	}
-}
-
-func (t *failureTables) list() []table.Table {
-	return []table.Table{t.conditions, t.trust, t.blame, t.grantMarks, t.parked}
-}
-
-// removeFailures removes the rows that a pool without workers has in those tables.
-func (s *state) removeFailures(pool string) {
-	s.trust.Remove(pool)
-	s.blame.Remove(pool)
-	s.grantMarks.Remove(pool)
-	for _, partition := range s.parkedOf(pool) {
-		s.parked.Remove(pinKey{pool, partition})
-	}
 }

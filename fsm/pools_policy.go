@@ -99,6 +99,7 @@ func (e *effects) alterPoolWithPolicy(op command.PoolAlterWithPolicy) command.Re
 	}
 	p, _ := e.findPool(name)
 	s.setPolicy(name, policy)
+	p.reason = reasonAltered
 	p.change()
 	if policy.Effective().Report == 0 {
 		p.removeLoads()

@@ -60,12 +60,15 @@ func (w *world) check(ops []command.Op) {
 		w.t.Fatalf("%v: %v", ops, err)
 	}
 	s, after := w.log.m.state, w.parts()
-	draining := 0
+	draining, overdueOf, drainsOf := 0, map[string]int{}, map[string]int{}
 	for partition, now := range after {
 		// An overdue drain takes no slot.
 		overdue := s.atLeast(versions.Isolation) && now.draining.Add(w.record().settings.Drain) <= s.now
 		if now.draining != 0 && !overdue {
 			draining++
+			drainsOf[now.owner]++
+		} else if now.draining != 0 {
+			overdueOf[now.owner]++
 		}
 		if w.before == nil {
 			continue
@@ -81,7 +84,14 @@ func (w *world) check(ops []command.Op) {
 			w.t.Fatalf("%v: partition %d was taken from %s, who did not give it back", ops, partition, was.owner)
 		}
 	}
-	if limit := ring.DefaultConcurrentMoves(len(after)); w.record().settings.Moves == 0 && draining > limit {
+	limit := ring.DefaultConcurrentMoves(len(after))
+	for owner, overdue := range overdueOf {
+		// Nor does the single drain of a worker whose share of the slots is overdue.
+		if s.atLeast(versions.Failures) && overdue >= limit*3/4 && drainsOf[owner] == 1 {
+			draining--
+		}
+	}
+	if w.record().settings.Moves == 0 && draining > limit {
 		w.t.Fatalf("%d partitions drain at once, the limit is %d", draining, limit)
 	}
 	w.before = after

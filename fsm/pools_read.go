@@ -160,8 +160,10 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 		reply.Elements = append(reply.Elements, text("preparing"), command.Integer(n.preparing))
 	}
 	failures := v.s.atLeast(versions.Jobs)
+	var problems poolProblems
 	if failures {
-		reply.Elements = append(reply.Elements, v.failureFields(name, n)...)
+		problems = v.s.poolProblems(name, n, v.clock)
+		reply.Elements = append(reply.Elements, v.failureFields(name, problems)...)
 	}
 	if !workers {
 		return reply
@@ -178,7 +180,12 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 			worker.Elements = append(worker.Elements, text("starting"), command.Bool(true))
 		}
 		if failures {
-			worker.Elements = append(worker.Elements, v.s.statusOf(name, id, w, v.clock).fields()...)
+			status := v.s.statusOf(name, id, w, v.clock)
+			worker.Elements = append(worker.Elements, status.fields()...)
+			if v.s.atLeast(versions.Failures) {
+				later := v.s.laterWorkerFields(w, status, problems.addresses)
+				worker.Elements = append(worker.Elements, later...)
+			}
 		}
 		list = append(list, worker)
 	}
@@ -279,6 +286,10 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 		reply.Elements = append(reply.Elements, text("status"), text(status.word),
 			text("report"), command.Integer(int64(status.report)),
 			text("basic"), command.Bool(status.basic))
+		if status.word == "waiting" && v.s.atLeast(versions.Failures) {
+			remaining := max(1, int64(status.waitingUntil-v.clock))
+			reply.Elements = append(reply.Elements, text("wait_ms"), command.Integer(remaining))
+		}
 	}
 	return v.withPolicy(reply, op.Member.Pool, v.preparationsFor(op.Member))
 }

@@ -114,7 +114,7 @@ func (p *pool) warmUp(waiting, owners []int, workers []ownerMoves) (mayDrain, th
 			drains = true // its owner would not serve it during a preparation
 		case p.limitsStarts() && s.isProvisional(p.name, next):
 			drains = true // its owner has stopped waiting, so a substitute gets it
-		case slots.allows(owners[i]) && preparing[next] < slots.perWorker:
+		case slots.free > 0 && slots.allows(owners[i]) && preparing[next] < slots.perWorker:
 			p.beginPreparation(partition, next, timeout)
 			slots.free--
 			preparing[next]++

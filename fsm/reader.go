@@ -116,6 +116,10 @@ type tableReaders struct {
 	sessions     *table.MapReader[command.SessionID, sessionRecord]
 	settings     *table.MapReader[string, string]
 	starting     *table.MapReader[workerKey, startRecord]
+	shares       *table.MapReader[workerKey, command.Instant]
+	streaks      *table.MapReader[workerKey, streakRecord]
+	poolStreaks  *table.MapReader[string, poolStreaksRecord]
+	outageLosses *table.MapReader[string, []lostWorker]
 	targets      *table.MapReader[string, targetRecord]
 	trust        *table.MapReader[string, trustRecord]
 	users        *table.MapReader[string, command.User]
@@ -170,6 +174,10 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		sessions:     s.sessions.Reader(v),
 		settings:     s.settings.Reader(v),
 		starting:     s.starting.Reader(v),
+		shares:       s.shares.Reader(v),
+		streaks:      s.streaks.Reader(v),
+		poolStreaks:  s.poolStreaks.Reader(v),
+		outageLosses: s.outageLosses.Reader(v),
 		targets:      s.targets.Reader(v),
 		trust:        s.trust.Reader(v),
 		users:        s.users.Reader(v),

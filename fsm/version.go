@@ -65,6 +65,9 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 		if op.Version >= versions.Capacity && !s.atLeast(versions.Capacity) {
 			s.beginSweep()
 		}
+		if op.Version >= versions.Failures && !s.atLeast(versions.Failures) {
+			s.endWaitsV16()
+		}
 		s.versions.Put(op.Version, s.index)
 	}
 	return command.OK()

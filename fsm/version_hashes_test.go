@@ -18,7 +18,7 @@ var poolHistoryHashes = map[uint32]uint64{
 	14: 0xa327468fe3ec72ab,
 	15: 0x41d9982b5e2396bd,
 	16: 0x043378face3e0c16,
-	17: 0x6fae5d3323256258,
+	17: 0xc09b6e9b29446ff5,
 }
 
 // Builds share a cluster during an upgrade, so a rule must neither apply before its version nor be

@@ -230,7 +230,6 @@ func TestHowSoonAKilledWorkerIsReplaced(t *testing.T) {
 		victim.Kill()
 		took[c.what] = s.until("the survivor has everything", func() bool { return len(survivor.Owned()) == partitions })
 		t.Logf("a killed worker that %s is replaced after %v; TTL %v, EarlyEnd %v", c.what, took[c.what].Round(10*time.Millisecond), ttl, c.early)
-		// After an early death, new workers must wait for a share. A leave ends that rule.
 		if err := survivor.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -59,8 +59,9 @@ request number. request is session/number; a repeated one is a retry and ran onc
 request follows in a later entry. Texts that are not UTF-8 are {"base64":"…"}.
 
 Events are began and ended (a holder, with token and reason), changed, waiter_granted, waiter_gone,
-session_ended, pool_changed and pool_worker (joined, left, lost, restarts, taken_over, evicting,
-evicted, expired). Each hold begins and ends once, and the tokens of a name strictly rise.
+session_ended, pool_changed, pool_partition (parked, resumed, pinned, unpinned) and pool_worker
+(joined, left, lost, unhealthy, restarts, taken_over, evicting, evicted, expired). Each hold begins
+and ends once, and the tokens of a name strictly rise.
 
 The first line of a snapshot has snapshot_id, index, term, cluster_id, cluster_name, now_ms,
 clock_offset_ms, state_hash, sessions, locks, names, waiters, marks and servers. The others have

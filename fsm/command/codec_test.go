@@ -83,6 +83,7 @@ func poolSamples(position Position, secret [32]byte) []Op {
 		PoolJoinStarting{member, 3, "north", "10.0.0.1:80", 5000, Position{7, 1}, secret},
 		PoolStarted{member}, PoolCondition{member, 7, true, true, "no database", 3},
 		PoolIfLatest{PoolStarted{member}, 7}, PoolPark{"pool", 7, "why", "who"}, PoolResume{"pool", 7},
+		PoolResumeBy{"pool", 7, "who"},
 		PoolReady{member, []Release{{9, 812}}}, PoolReport{member, []PartitionLoad{{9, 60}, {10, 0}}},
 	}
 }

@@ -366,6 +366,8 @@ func PoolOf(op Op) (pool string, ok bool) {
 		return op.Pool, true
 	case PoolResume:
 		return op.Pool, true
+	case PoolResumeBy:
+		return op.Pool, true
 	case PoolInfo:
 		return op.Pool, true
 	case PoolTable:

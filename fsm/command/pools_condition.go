@@ -7,6 +7,7 @@ const (
 	kindPoolIfLatest  Kind = 182
 	kindPoolPark      Kind = 183
 	kindPoolResume    Kind = 184
+	kindPoolResumeBy  Kind = 185
 )
 
 // The limits of the ops in this file. They are part of machine version 16.
@@ -83,7 +84,8 @@ func (o *PoolIfLatest) code(c *coder) {
 	c.Uint(&o.Number)
 }
 
-// PoolPark drains a partition, and leaves it without an owner until PoolResume. The reply is OK.
+// PoolPark drains a partition, and leaves it without an owner until PoolResume. From machine
+// version 17 on, it replaces the reason and the actor of a parked partition. The reply is OK.
 type PoolPark struct {
 	Pool      string `inspect:"pool"`
 	Partition uint32 `inspect:"partition"`
@@ -122,6 +124,25 @@ func (o *PoolResume) code(c *coder) {
 	c.Uint32(&o.Partition)
 }
 
+// PoolResumeBy is a PoolResume that names the operator, for the event.
+type PoolResumeBy struct {
+	Pool      string `inspect:"pool"`
+	Partition uint32 `inspect:"partition"`
+	Actor     string `inspect:"actor"`
+}
+
+// Kind implements Op.
+func (PoolResumeBy) Kind() Kind { return kindPoolResumeBy }
+
+// ReadOnly implements Op.
+func (PoolResumeBy) ReadOnly() bool { return false }
+
+func (o *PoolResumeBy) code(c *coder) {
+	c.Text(&o.Pool)
+	c.Uint32(&o.Partition)
+	c.Text(&o.Actor)
+}
+
 func init() {
 	introduce(versions.Jobs, "pool_condition", nowhere, keeps,
 		native(func(o PoolCondition) int { return o.Member.bytes() + len(o.Unhealthy) }), noEvents)
@@ -131,4 +152,6 @@ func init() {
 		native(func(o PoolPark) int { return len(o.Pool) + len(o.Reason) + len(o.Actor) }), noEvents)
 	introduce(versions.Jobs, "pool_resume", nowhere, keeps,
 		native(func(o PoolResume) int { return len(o.Pool) }), noEvents)
+	introduce(versions.Failures, "pool_resume_by", nowhere, keeps,
+		native(func(o PoolResumeBy) int { return len(o.Pool) + len(o.Actor) }), noEvents)
 }

@@ -23,12 +23,12 @@ var poolCommands = map[string]spec{
 			"changed.",
 	},
 	"POOL.LIST": {
-		1, roleReader, addsNothing, slowRead, noNames, parsePoolList,
+		1, roleReader, addsNothing, slowRead, noNames, withPoolTimes(parsePoolList),
 		"",
 		"Lists the pools.",
 	},
 	"POOL.INFO": {
-		2, roleReader, addsNothing, slowRead, poolName, plain(PoolInfo),
+		2, roleReader, addsNothing, slowRead, poolName, withPoolTimes(plain(PoolInfo)),
 		"name",
 		"Returns the settings of a pool, and its workers with their shares and loads.",
 	},
@@ -51,7 +51,8 @@ var poolCommands = map[string]spec{
 	"POOL.PARK": {
 		5, roleOperator, addsNothing, admin, poolName, parsePark,
 		"name partition REASON text",
-		"Drains a partition, and leaves it without an owner until POOL.RESUME; for operators.",
+		"Drains a partition, and leaves it without an owner until POOL.RESUME; for operators. If it " +
+			"is parked already, the reason is replaced.",
 	},
 	"POOL.RESUME": {
 		3, roleOperator, addsNothing, admin, poolName, parseResume,

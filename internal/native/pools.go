@@ -158,11 +158,15 @@ func parsePark(r request) (Call, *command.Reply) {
 // parseResume parses POOL.RESUME.
 func parseResume(r request) (Call, *command.Reply) {
 	o := poolOptions("POOL.RESUME", r.argv, 3)
-	op := command.PoolResume{Pool: string(r.argv[1]), Partition: o.partition(r.argv[2])}
+	pool, partition := string(r.argv[1]), o.partition(r.argv[2])
 	if o.more() {
 		o.unknown()
 	}
-	return r.logged(op, "resumed a partition", "pool", op.Pool, "partition", op.Partition), o.problem()
+	var op command.Op = command.PoolResumeBy{Pool: pool, Partition: partition, Actor: r.who.actor()}
+	if r.service.node.Status().MachineVersion < command.VersionFailures {
+		op = command.PoolResume{Pool: pool, Partition: partition}
+	}
+	return r.logged(op, "resumed a partition", "pool", pool, "partition", partition), o.problem()
 }
 
 // parseEvict parses POOL.EVICT.

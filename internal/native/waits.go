@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport"
@@ -186,7 +187,7 @@ func EventReply(event *transport.Event) command.Reply {
 		}
 		return text(p.String())
 	}
-	return command.Map(
+	reply := command.Map(
 		text("position"), text(event.Position.String()),
 		text("at_ms"), command.Integer(int64(event.At)),
 		text("type"), text(event.Type.String()),
@@ -204,6 +205,10 @@ func EventReply(event *transport.Event) command.Reply {
 		text("meta"), command.Bulk(event.Metadata),
 		text("until_ms"), command.Integer(int64(event.Deadline)),
 	)
+	if event.Type == fsm.EventPoolPartition {
+		setField(&reply, "partition", command.Integer(int64(event.Partition)))
+	}
+	return reply
 }
 
 func text(s string) command.Reply { return command.Bulk([]byte(s)) }

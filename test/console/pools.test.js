@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { join as joinPath } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { launch, onPage } from './browser.js';
 import { startDev } from './coordd.js';
@@ -165,12 +166,14 @@ test('a suspect is parked and resumed, and reasons stay text', async () => {
   assert.equal((await dev.cli('POOL.INFO', 'bad')).parked, 0);
 });
 
-test('a worker waits after an early death, and another is drained', async () => {
+test('a worker waits after two deaths, and another is drained', async () => {
   await create('waits', 8);
   await join('waits', 'old');
+  await sleep(120_000); // until it is proven
   await onPool('waits', async (page) => {
     const workers = page.getByRole('table', { name: 'Workers', exact: true });
     await workers.getByText('Active').waitFor();
+    await (await join('waits', 'crashed')).crash();
     await (await join('waits', 'crashed')).crash();
     await join('waits', 'new');
     await workers.getByText('It gets a share in').waitFor();

@@ -56,7 +56,7 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 	set.BoolVar(&plan.Pool.Commands, "command-workers", plan.Pool.Commands, "add workers under "+
 		"\"coordd pool work\" to the pool workload, and kill and pause their processes")
 	set.BoolVar(&plan.Pool.BadWorkers, "bad-workers", plan.Pool.BadWorkers, "add an unhealthy "+
-		"worker, a parked partition and late copies of POOL.SYNC to the pool workload")
+		"and a crashing worker, a parked partition and late copies of POOL.SYNC to the pool workload")
 	set.StringVar(&plan.LogStore, "log-store", plan.LogStore, "bolt or wal")
 	set.IntVar(&plan.SnapshotEntries, "snapshot-entries", plan.SnapshotEntries,
 		"number of log entries between snapshots")

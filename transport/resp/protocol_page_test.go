@@ -42,8 +42,10 @@ func TestProtocolPagesSpellCommandsAsTheTable(t *testing.T) {
 		}
 	}
 	native := []string{"session", "lock", "election", "events", "coordd"}
+	// POOL.SYNC does the work of these, so only the list of commands has them.
+	superseded := []string{"pool.ack", "pool.assignment", "pool.ready", "pool.report"}
 	for _, r := range commandsSorted {
-		if !slices.Contains(native, r.group) {
+		if !slices.Contains(native, r.group) || slices.Contains(superseded, r.name) {
 			continue
 		}
 		name := strings.ToUpper(r.name)

@@ -108,7 +108,7 @@ var (
 		"Workers that have not renewed their sessions for half of the TTL.")
 	poolUnhealthy = poolDesc("coordd_pool_unhealthy_workers", "Workers whose health check fails.")
 	poolWaiting   = poolDesc("coordd_pool_waiting_workers",
-		"Started workers that wait for a share, because workers have failed early.")
+		"Started workers that wait for a share, because of repeated failures.")
 	poolFailing = poolDesc("coordd_pool_failing_functions",
 		"Partitions whose function keeps failing, as the workers report.")
 	poolLost = poolDesc("coordd_pool_lost_workers_total",

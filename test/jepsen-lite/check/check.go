@@ -142,6 +142,8 @@ type Run struct {
 	Partitions int
 	// BadWorkers says that the pool workload ran with workload.PoolPlan.BadWorkers.
 	BadWorkers bool
+	// ProvenTrials says that the run lasted beyond workload.ProvenTrialsFrom.
+	ProvenTrials bool
 	// ClockTolerance is by how much clocks may have been bent, as a fraction.
 	ClockTolerance float64
 	// Recovery is what happened after the last fault had ended.

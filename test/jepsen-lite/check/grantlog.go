@@ -80,7 +80,6 @@ type logged struct {
 	Weight     int             `json:"weight"`
 	Partition  int             `json:"partition"`
 	Report     int64           `json:"report"`
-	Crashed    bool            `json:"crashed"`
 	Unhealthy  json.RawMessage `json:"unhealthy"`
 
 	Request string          `json:"request"`
@@ -139,7 +138,7 @@ func (a *logged) command() grants.Command {
 		Candidate: a.ToWaiter, Pool: optional(a.Pool), Worker: optional(a.Worker),
 		Partitions: a.Partitions, Debounce: a.Debounce, Grace: a.Grace, Weight: a.Weight, Reply: reply,
 		Warmup: a.Warmup, OutagesMS: a.Outages,
-		Partition: a.Partition, Report: a.Report, Crashed: a.Crashed,
+		Partition: a.Partition, Report: a.Report,
 		Unhealthy: optional(a.Unhealthy) != "",
 	}
 	if a.Session != "" {

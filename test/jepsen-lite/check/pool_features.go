@@ -19,12 +19,15 @@ type poolFeatures struct {
 	// those were ended.
 	commandGrants, harmed int
 	// bad is PoolPlan.BadWorkers. The others count the notes of that feature.
-	bad                                   bool
-	unhealthy, waiting, parked, lateSyncs int
+	bad                          bool
+	unhealthy, parked, lateSyncs int
+	// youngTrials and provenTrials count the complete trials of the wait. A long run has the latter.
+	youngTrials, provenTrials int
+	long                      bool
 }
 
 func poolFeaturesOf(run *Run) (f poolFeatures) {
-	f.bad = run.BadWorkers
+	f.bad, f.long = run.BadWorkers, run.ProvenTrials
 	for _, entry := range run.Log.Entries {
 		f.addEntry(entry)
 	}
@@ -36,8 +39,10 @@ func poolFeaturesOf(run *Run) (f poolFeatures) {
 			f.commandGrants++
 		case event.Op == workload.OpStatus && event.Value == "unhealthy":
 			f.unhealthy++
-		case event.Op == workload.OpStatus && event.Value == "waiting":
-			f.waiting++
+		case event.Op == workload.OpTrial && event.Value == workload.TrialYoung:
+			f.youngTrials++
+		case event.Op == workload.OpTrial:
+			f.provenTrials++
 		case event.Op == workload.OpParked:
 			f.parked++
 		case event.Op == workload.OpLateSync:
@@ -91,8 +96,11 @@ func (f poolFeatures) annotate(result Result) Result {
 		f.rebalances, f.reports)
 	add(f.harmed > 0, f.commandGrants,
 		"%d ownerships were those of commands, which were ended %d times", f.commandGrants, f.harmed)
-	add(f.bad, min(f.unhealthy, f.waiting, f.parked, f.lateSyncs),
-		"a worker was unhealthy %d times and waiting %d times, %d requests met a parked partition, "+
-			"and %d late copies of POOL.SYNC were answered", f.unhealthy, f.waiting, f.parked, f.lateSyncs)
+	add(f.bad, min(f.unhealthy, f.parked, f.lateSyncs, f.youngTrials),
+		"a worker was unhealthy %d times, %d requests met a parked partition, %d late copies of "+
+			"POOL.SYNC were answered, and the wait was tried in %d young pools",
+		f.unhealthy, f.parked, f.lateSyncs, f.youngTrials)
+	add(f.bad && f.long, f.provenTrials, "it was also tried in %d pools with a proven worker",
+		f.provenTrials)
 	return result
 }

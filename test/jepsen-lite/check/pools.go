@@ -23,6 +23,9 @@ func atMostOneOwner(run *Run) Result {
 	violations := slices.Concat(ledger.Violations, run.Log.Differing)
 	told, wrote := 0, 0
 	for _, event := range run.Events {
+		if event.Op == workload.OpWrongWait {
+			violations = append(violations, event.Key+": "+event.Value)
+		}
 		partition, ofPool := workload.PoolPartition(event.Key)
 		if !ofPool || event.Type != history.Note || run.Log.compacted() {
 			continue

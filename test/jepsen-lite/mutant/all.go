@@ -74,6 +74,17 @@ func endingEarly(nemesis string) func(*run.Plan) {
 	}
 }
 
+// tryingWaits runs the trials of the rules for the wait, with few clients.
+func tryingWaits(duration time.Duration) func(*run.Plan) {
+	return func(plan *run.Plan) {
+		sharing(with(time.Second, duration, "kill-one"))(plan)
+		plan.Clients, plan.Pool.BadWorkers = 2, true
+	}
+}
+
+// provenTrials is long enough for trials in pools with a proven worker.
+const provenTrials = workload.ProvenTrialsFrom + 20*time.Second
+
 const (
 	short = 10 * time.Second
 	long  = 30 * time.Second
@@ -164,7 +175,11 @@ var hunts = map[string]struct {
 	"newcomer-gets-nothing":      {few, nil},
 	"restart-loses-the-place":    {few, nil},
 	"late-report-counts":         {few, nil},
-	"no-wait-after-crash":        {many, nil},
+	"failures-not-copied":        {0, tryingWaits(provenTrials)},
+	"every-new-worker-waits":     {0, tryingWaits(provenTrials)},
+	"no-wait-after-crashes":      {0, tryingWaits(provenTrials)},
+	"first-failure-ends-no-wait": {0, tryingWaits(provenTrials)},
+	"wait-without-proven-worker": {0, tryingWaits(long)},
 	"unhealthy-out-at-once":      {few, nil},
 	"parked-partition-granted":   {few, nil},
 	"waiter-is-not-woken":        {few, nil},

@@ -15,6 +15,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 	"github.com/coordd/coordd/test/jepsen-lite/report"
+	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
 // judge reads what the run left and comes to its verdict.
@@ -72,6 +73,7 @@ func (r *run) evidence(ctx context.Context) (*check.Run, error) {
 	}
 	evidence := &check.Run{Workloads: r.plan.Workloads, Events: events, Operations: operations, TTL: r.plan.TTL, Recovery: r.result}
 	evidence.Partitions, evidence.BadWorkers = r.plan.Pool.Count(), r.plan.Pool.BadWorkers
+	evidence.ProvenTrials = r.plan.Duration > workload.ProvenTrialsFrom
 	for _, fault := range r.verdict.Faults {
 		evidence.Faults = append(evidence.Faults, fault.Name)
 		if fault.Round > 0 {

@@ -62,8 +62,8 @@ type PoolPlan struct {
 	BalanceLoad bool `json:"balance_load,omitempty"`
 	// Commands adds a worker under "coordd pool work" to each client process.
 	Commands bool `json:"commands,omitempty"`
-	// BadWorkers adds an unhealthy and a crashing worker, a parked partition and late copies of
-	// POOL.SYNC.
+	// BadWorkers adds an unhealthy and a crashing worker, a parked partition, late copies of
+	// POOL.SYNC, and trials of the rules for the wait.
 	BadWorkers bool `json:"bad_workers,omitempty"`
 }
 
@@ -96,6 +96,8 @@ func poolActor(ctx context.Context, a *Actor) {
 			worker := NewActor(a.Surroundings, a.workload, -3)
 			crasher := NewActor(a.Surroundings, a.workload, -4)
 			commands.Go(func() { crasher.workAs(ctx, crashingWorker, 0) })
+			trials := NewActor(a.Surroundings, a.workload, -5)
+			commands.Go(func() { trials.runTrials(ctx) })
 			commands.Go(func() { parker.parkInCycles(ctx) })
 			commands.Go(func() { worker.workAs(ctx, unhealthyWorker, 0) })
 		}
@@ -156,7 +158,7 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 		case unhealthyWorker:
 			m.failAndRecover(ctx)
 		case crashingWorker:
-			if !m.outlastWait(ctx) {
+			if !m.outlastWait(ctx) && a.calmLeft() == 0 {
 				how = "abort"
 			}
 		default:

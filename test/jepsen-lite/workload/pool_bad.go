@@ -30,7 +30,7 @@ const (
 	// crashPoll is shorter than the debounce, so that the worker can crash before it has a share.
 	crashPoll = poolDebounce / 10
 
-	// No worker leaves from calmBegin to calmEnd of every calmCycle, because that drops the wait.
+	// No worker leaves from calmBegin to calmEnd of every calmCycle, so that the pool can settle.
 	calmCycle, calmBegin, calmEnd = 30 * time.Second, 10 * time.Second, 20 * time.Second
 
 	// badDrain is short, so that a paused command is stopped.
@@ -79,8 +79,6 @@ func (m *membership) failAndRecover(ctx context.Context) {
 // outlastWait reports whether the cluster has made the worker wait for its share. If so, it returns
 // when the worker has worked for a while after that wait. Otherwise it returns once the worker has
 // started, and the caller lets it crash.
-//
-// A fault can drop the wait, so the crashes go on until a successor is seen waiting.
 func (m *membership) outlastWait(ctx context.Context) bool {
 	pollWhile := func(status string, interval time.Duration) {
 		for m.status == status && ctx.Err() == nil && m.worker.Err() == nil {

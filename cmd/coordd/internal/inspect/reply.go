@@ -42,7 +42,7 @@ func EventValue(event fsm.Event) Fields {
 	fields := Fields{{"type", event.Type.String()}}
 	switch event.Type {
 	case fsm.EventSessionEnded, fsm.EventSessionKilled:
-	case fsm.EventPoolChanged, fsm.EventPoolWorker:
+	case fsm.EventPoolChanged, fsm.EventPoolWorker, fsm.EventPoolPartition:
 		fields = append(fields, poolEvent(event)...)
 	default:
 		fields = append(fields, nameFields(event.Name)...)

@@ -54,7 +54,8 @@ func (r *poolRequest) showSettings(answer wire.Value, err error) error {
 	pool := pools.ReadPool(answer)
 	return r.Show(pool, func() string {
 		return fmt.Sprintf("pool %s (incarnation %s) has %s; %s\n", table.Printable(pool.Name),
-			pool.Incarnation, table.Counted(pool.Partitions, "partition"), settingsLine(pool))
+			pool.Incarnation, table.Counted(pool.Partitions, "partition"), settingsLine(pool)) +
+			ignoredSettings(pool)
 	})
 }
 

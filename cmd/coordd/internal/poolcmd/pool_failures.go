@@ -2,6 +2,8 @@ package poolcmd
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +35,9 @@ func problems(pool pools.Pool) string {
 	add(pool.UnhealthyWorkers, "unhealthy worker")
 	add(pool.WaitingWorkers, "waiting worker")
 	add(pool.FailingFunctions, "failing function")
+	if pool.SameAddressWorkers > 0 {
+		phrases = append(phrases, fmt.Sprintf("%d workers share addresses", pool.SameAddressWorkers))
+	}
 	if lostRecently(pool) {
 		phrases = append(phrases, "a worker died "+table.Age(ms(pool.LastLostAgoMs))+" ago")
 	}
@@ -51,18 +56,17 @@ func failureReport(pool pools.Pool, wide, paint bool) string {
 	if pool.SharedFailure {
 		lines = append(lines, "so many workers are unhealthy that all keep their partitions")
 	}
-	if pool.WaitMs > 0 && pool.WaitEndsInMs > 0 {
-		lines = append(lines, fmt.Sprintf(
-			"after an early failure, new workers must run for %s; this rule ends in %s",
-			table.Age(ms(pool.WaitMs)), table.Age(ms(pool.WaitEndsInMs))))
-	}
+	lines = append(lines, sameAddresses(pool.Workers)...)
 	var text string
 	if len(lines) > 0 {
 		text = "\n" + strings.Join(lines, "\n") + "\n"
 	}
 	text += parkedTable(pool, paint) + suspectTable(pool, paint)
 	if wide || lostRecently(pool) {
-		text += lostTable(pool, paint)
+		text += lostTable("LOST WORKER", pool.Lost, paint)
+	}
+	if lost := pool.LostInOutages; wide || len(lost) > 0 && ms(lost[0].AgoMs) < recentLoss {
+		text += lostTable("LOST IN AN OUTAGE", lost, paint)
 	}
 	return text
 }
@@ -79,13 +83,56 @@ func workerProblems(w pools.Worker) (lines []string) {
 		add("has been unhealthy for %s: %s", table.Age(ms(w.UnhealthyMs)), table.Printable(w.Unhealthy))
 	}
 	if w.Status == "waiting" {
-		add("waits another %s for a share, because a worker has failed early",
-			table.Age(ms(w.WaitEndsInMs)))
+		add("waits another %s for a share, %s", table.Age(ms(w.WaitEndsInMs)), waitReason(w))
+	}
+	if w.SessionEnded {
+		add("loses its partitions when its session expires, which an operator has ended")
 	}
 	if w.Failing > 0 {
 		add("has %s; see its log", table.Counted(w.Failing, "failing function"))
 	}
 	return lines
+}
+
+func waitReason(w pools.Worker) string {
+	switch w.FailedWorker {
+	case "": // Machine version 16 does not record it.
+		return "because a worker has failed early"
+	case w.ID:
+		return fmt.Sprintf("after %d failures in a row", w.Failures)
+	}
+	return fmt.Sprintf("because it replaces %s after %d failures in a row",
+		table.Printable(w.FailedWorker), w.Failures)
+}
+
+// sameAddresses has a line for each address that several workers have.
+func sameAddresses(workers []pools.Worker) (lines []string) {
+	ids := map[string][]string{}
+	for _, w := range workers {
+		if w.SameAddress {
+			ids[w.Address] = append(ids[w.Address], w.ID)
+		}
+	}
+	for _, address := range slices.Sorted(maps.Keys(ids)) {
+		lines = append(lines, fmt.Sprintf(
+			"%s have the same address %s, so requests reach the wrong one; give each its own",
+			workerNames(ids[address]), table.Printable(address)))
+	}
+	return lines
+}
+
+// workerNames lists the first few of some IDs.
+func workerNames(ids []string) string {
+	const listed = 5
+	var names []string
+	for _, id := range ids[:min(len(ids), listed)] {
+		names = append(names, table.Printable(id))
+	}
+	text := strings.Join(names, ", ")
+	if len(ids) > listed {
+		text += fmt.Sprintf(" and %d more", len(ids)-listed)
+	}
+	return text
 }
 
 func parkedTable(pool pools.Pool, paint bool) string {
@@ -111,12 +158,12 @@ func suspectTable(pool pools.Pool, paint bool) string {
 	return "\n" + rows.String()
 }
 
-func lostTable(pool pools.Pool, paint bool) string {
-	if len(pool.Lost) == 0 {
+func lostTable(title string, lost []pools.LostWorker, paint bool) string {
+	if len(lost) == 0 {
 		return ""
 	}
-	rows := table.New(paint, "LOST WORKER", "AGO", "RAN FOR", "OWNED")
-	for _, w := range pool.Lost {
+	rows := table.New(paint, title, "AGO", "RAN FOR", "OWNED")
+	for _, w := range lost {
 		rows.Row(table.Text(w.Worker), table.Plain(table.Age(ms(w.AgoMs))),
 			table.Plain(table.Age(ms(w.LifetimeMs))), table.Number(w.Partitions))
 	}

@@ -11,8 +11,9 @@ import (
 func TestFailureReportEscapesTexts(t *testing.T) {
 	const hostile = "x\x1b[2J\n\r\u202e%s"
 	pool := pools.Pool{
-		Workers: []pools.Worker{{ID: hostile, Condition: pools.Condition{
+		Workers: []pools.Worker{{ID: hostile, Address: hostile, Condition: pools.Condition{
 			Status: "waiting", SilentMs: 31_000, Unhealthy: hostile, WaitEndsInMs: 9000, Failing: 2,
+			Failures: 3, FailedWorker: hostile + "0", SameAddress: true,
 		}}},
 		Failures: pools.Failures{
 			ParkedPartitions: []pools.ParkedPartition{{Reason: hostile, Actor: hostile}},
@@ -21,10 +22,10 @@ func TestFailureReportEscapesTexts(t *testing.T) {
 	}
 	report := failureReport(pool, true, false)
 	if strings.ContainsAny(report, "\x1b\r\u202e") ||
-		strings.Count(report, `x\x1b[2J\n\r\u202e%s`) != 8 {
-		t.Errorf("want eight escaped texts in %q", report)
+		strings.Count(report, `x\x1b[2J\n\r\u202e%s`) != 11 {
+		t.Errorf("want eleven escaped texts in %q", report)
 	}
-	for _, want := range []string{"31s", "9s", "2 failing functions"} {
+	for _, want := range []string{"31s", "9s", "2 failing functions", "3 failures"} {
 		if !strings.Contains(report, want) {
 			t.Errorf("%q is missing from %q", want, report)
 		}

@@ -69,10 +69,37 @@ func policyPhrases(pool pools.Pool) (phrases []string) {
 	return phrases
 }
 
+// ignoredSettings has a line for each setting of a pool that some of its workers cannot follow.
+func ignoredSettings(pool pools.Pool) (text string) {
+	var ids []string
+	for _, w := range pool.Workers {
+		if w.Basic {
+			ids = append(ids, w.ID)
+		}
+	}
+	who := workerNames(ids)
+	switch {
+	case len(ids) > 0:
+	case pool.BasicWorkers > 0: // The reply to a change of the settings lists no workers.
+		who = table.Counted(pool.BasicWorkers, "worker")
+	default:
+		return ""
+	}
+	if pool.WarmupMs > 0 {
+		text += who + " cannot prepare, and will get partitions without a warm-up\n"
+	}
+	if pool.Balance == command.PoolBalanceRules[command.BalanceLoad] {
+		text += who + " cannot report load, and will be left out of balancing by load\n"
+	} else if pool.ReportMs > 0 {
+		text += who + " cannot report load\n"
+	}
+	return text
+}
+
 // policyReport is the part of pool show about warm-up and load. It is empty if a pool uses neither.
 func policyReport(pool pools.Pool, paint bool) (text string) {
 	if phrases := policyPhrases(pool); len(phrases) > 0 {
-		text = "\n" + strings.Join(phrases, ", ") + "\n"
+		text = "\n" + strings.Join(phrases, ", ") + "\n" + ignoredSettings(pool)
 	}
 	if pool.Preparing > 0 {
 		text += fmt.Sprintf("next owners are preparing %s\n", table.Counted(pool.Preparing, "partition"))

@@ -15,7 +15,10 @@ type Failures struct {
 	// LostWorkers counts the deaths since the pool was created.
 	LostWorkers   int   `json:"lost_workers,omitempty"`
 	LastLostAgoMs int64 `json:"last_lost_ago_ms,omitempty"`
-	// WaitMs is how long a new worker must run before it gets a share, for another WaitEndsInMs.
+	// BasicWorkers neither prepare nor report loads.
+	BasicWorkers       int `json:"basic_workers,omitempty"`
+	SameAddressWorkers int `json:"same_address_workers,omitempty"`
+	// WaitMs is the length of the longest current wait. The last one ends in WaitEndsInMs.
 	WaitMs       int64 `json:"wait_ms,omitempty"`
 	WaitEndsInMs int64 `json:"wait_ends_in_ms,omitempty"`
 	// SharedFailure is true if so many workers are unhealthy that none loses its share.
@@ -24,6 +27,8 @@ type Failures struct {
 	ParkedPartitions  []ParkedPartition  `json:"parked_partitions,omitempty"`
 	SuspectPartitions []SuspectPartition `json:"suspect_partitions,omitempty"`
 	Lost              []LostWorker       `json:"lost,omitempty"` // the last ten, newest first
+	// LostInOutages is like Lost, for sessions that expired after an outage of the cluster.
+	LostInOutages []LostWorker `json:"lost_in_outages,omitempty"`
 }
 
 // ParkedPartition is a partition that an operator has taken out of service.
@@ -41,7 +46,7 @@ type SuspectPartition struct {
 	DelayedForMs int64 `json:"delayed_for_ms"` // the time until its next grant; 0 for no delay
 }
 
-// LostWorker is a worker that has died.
+// LostWorker is a worker that has died or been cut off.
 type LostWorker struct {
 	Worker     string `json:"worker"`
 	AgoMs      int64  `json:"ago_ms"`
@@ -63,6 +68,15 @@ type Condition struct {
 	WaitEndsInMs int64 `json:"wait_ends_in_ms,omitempty"`
 	// Failing counts its partitions whose function keeps failing.
 	Failing int `json:"failing,omitempty"`
+	// Failures counts those in a row of this ID and its predecessors. FailedWorker had the last one.
+	Failures     int    `json:"failures,omitempty"`
+	FailedWorker string `json:"failed_worker,omitempty"`
+	// Basic is true if it neither prepares nor reports loads.
+	Basic bool `json:"basic,omitempty"`
+	// SameAddress is true if another serving worker has its address.
+	SameAddress bool `json:"same_address,omitempty"`
+	// SessionEnded is true if an operator has ended its session, which has yet to expire.
+	SessionEnded bool `json:"session_ended,omitempty"`
 }
 
 func readFailures(f wire.Fields, now int64) Failures {
@@ -73,7 +87,9 @@ func readFailures(f wire.Fields, now int64) Failures {
 		LostWorkers: f.Count("lost_workers"), WaitMs: f.Number("wait_ms"),
 		LastLostAgoMs: f.Since("last_lost_ms", now).Milliseconds(),
 		WaitEndsInMs:  f.Until("wait_until_ms", now).Milliseconds(),
-		SharedFailure: f.Flag("shared_failure"),
+		SharedFailure: f.Flag("shared_failure"), BasicWorkers: f.Count("basic_workers"),
+		SameAddressWorkers: f.Count("same_address_workers"),
+		Lost:               readLost(f.Maps("lost"), now), LostInOutages: readLost(f.Maps("lost_in_outages"), now),
 	}
 	for _, p := range f.Maps("parked_partitions") {
 		failures.ParkedPartitions = append(failures.ParkedPartitions, ParkedPartition{
@@ -87,13 +103,17 @@ func readFailures(f wire.Fields, now int64) Failures {
 			DelayedForMs: p.Until("delayed_until_ms", now).Milliseconds(),
 		})
 	}
-	for _, w := range f.Maps("lost") {
-		failures.Lost = append(failures.Lost, LostWorker{
+	return failures
+}
+
+func readLost(rows []wire.Fields, now int64) (lost []LostWorker) {
+	for _, w := range rows {
+		lost = append(lost, LostWorker{
 			Worker: w.Text("worker"), AgoMs: w.Since("at_ms", now).Milliseconds(),
 			LifetimeMs: w.Number("lifetime_ms"), Partitions: w.Count("partitions"),
 		})
 	}
-	return failures
+	return lost
 }
 
 func readCondition(w wire.Fields, now int64) Condition {
@@ -101,5 +121,7 @@ func readCondition(w wire.Fields, now int64) Condition {
 		Status: w.Text("status"), SilentMs: w.Number("silent_ms"), Unhealthy: w.Text("unhealthy"),
 		UnhealthyMs:  w.Since("unhealthy_since_ms", now).Milliseconds(),
 		WaitEndsInMs: w.Until("waiting_until_ms", now).Milliseconds(), Failing: w.Count("failing"),
+		Failures: w.Count("failures"), FailedWorker: w.Text("failed_worker"), Basic: w.Flag("basic"),
+		SameAddress: w.Flag("same_address"), SessionEnded: w.Flag("session_ended"),
 	}
 }

@@ -53,8 +53,8 @@ type Command struct {
 	Weight       int
 	Partition    int
 	// Report is the number of the worker's report that the command belongs to, or 0.
-	Report             int64
-	Crashed, Unhealthy bool
+	Report    int64
+	Unhealthy bool
 
 	Reply Reply
 }
@@ -107,7 +107,10 @@ const (
 	poolCondition = "pool_condition"
 	poolPark      = "pool_park"
 	poolResume    = "pool_resume"
+	poolResumeBy  = "pool_resume_by"
 )
+
+func (c *Command) resumes() bool { return c.Kind == poolResume || c.Kind == poolResumeBy }
 
 func (c *Command) acquires() bool {
 	return c.Kind == holdAcquire || c.Kind == lockAcquire || c.Kind == ownedAcquire

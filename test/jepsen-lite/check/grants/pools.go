@@ -74,7 +74,7 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 					change.Pool, entry.Index, part.Partition, part.Owner, p.away)
 			}
 			j.judgeGrant(entry, change.Pool, p, part, parked[change.Pool][part.Partition] &&
-				!slices.ContainsFunc(commands, func(c indexed) bool { return c.Kind == poolResume }))
+				!slices.ContainsFunc(commands, func(c indexed) bool { return c.resumes() }))
 			p.owners[part.Partition] = part
 			p.moved, p.warmedUp = entry.NowMS, false
 		}
@@ -222,7 +222,7 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 	switch c.Kind {
 	case poolCondition:
 		j.applyReport(p, now, c)
-	case poolPark, poolResume:
+	case poolPark, poolResume, poolResumeBy:
 		if !c.Reply.Again {
 			p.parked[c.Partition] = c.Kind == poolPark
 			p.markChanged(now, "")
@@ -253,7 +253,6 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 		w.session, w.weight, w.grace = c.Session, c.Weight, c.Grace
 	case poolLeave:
 		p.worker(c.Worker).state = leaving
-		p.disturb(now)
 		p.away, p.kept = "", nil // on a restart, an event reserves them again
 		p.markChanged(now, c.Worker)
 	}

@@ -117,7 +117,7 @@ func convertPoolOp(out *grants.Command, op command.Op) {
 		out.Pool, out.Worker = op.Member.Pool, op.Member.Worker
 	case command.PoolCondition:
 		out.Pool, out.Worker, out.Session = op.Member.Pool, op.Member.Worker, idOf(op.Member.Session)
-		out.Report, out.Crashed, out.Unhealthy = int64(op.Number), op.Crashed, op.Unhealthy != ""
+		out.Report, out.Unhealthy = int64(op.Number), op.Unhealthy != ""
 	case command.PoolPark:
 		out.Pool, out.Partition = op.Pool, int(op.Partition)
 	case command.PoolResume:

@@ -82,6 +82,16 @@ func (s *service) pools(id string, with []string) {
 	if parked() != "<nil>" {
 		s.t.Errorf("parked after the resume: %s", parked())
 	}
+	var actions []string
+	for _, row := range s.want(200, "GET", "/v1/events?after=0-0", "").body["events"].([]any) {
+		if e := row.(map[string]any); e["type"] == "pool_partition" {
+			actions = append(actions, fmt.Sprintf("%v %v %v", e["reason"], e["partition"], e["why"]))
+		}
+	}
+	const wantActions = "pinned 3 ,unpinned 3 ,parked 3 a bad record,resumed 3 a bad record"
+	if got := strings.Join(actions, ","); got != wantActions {
+		s.t.Errorf("the events of partitions are %q", got)
+	}
 	if altered := s.want(200, "POST", "/v1/pools/orders/alter", `{"moves":4}`); altered.number("moves") != 4 || altered.text("zones") != "apart" {
 		s.t.Errorf("altered: %v", altered.body)
 	}

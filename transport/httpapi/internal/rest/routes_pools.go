@@ -147,7 +147,7 @@ var poolRoutes = []*route{
 		method: http.MethodPost, pattern: "/v1/pools/{name}/park", id: "parkPartition",
 		command: "POOL.PARK", group: "pools", operators: true,
 		summary: "Drains a partition, and leaves it without an owner until it is resumed; for " +
-			"operators.",
+			"operators. If it is parked already, the reason is replaced.",
 		fields: []field{fPool, fPartition, fReason},
 		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the partition is parked"},
 	},

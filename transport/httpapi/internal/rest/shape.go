@@ -206,12 +206,14 @@ var (
 
 	eventShape = &shape{"Event", "A change, at its position in the log.", []property{
 		pPosition, pAt,
-		{name: "type", about: "began, ended, queued, waiter_granted, waiter_gone, reserved, vacant, described, lost, acknowledged, session_ended or session_killed"},
+		{name: "type", about: "began, ended, queued, waiter_granted, waiter_gone, reserved, vacant, " +
+			"described, lost, acknowledged, session_ended, session_killed, pool_changed, pool_worker " +
+			"or pool_partition"},
 		pName, {name: "database", is: aNumber,
 			about: "database of the name; native locks are in database 0"}, pToken, pWaiter, pMode,
 		pSession, pOwner,
 		{name: "holder", about: "human-readable description of the holder"}, pReason, pActor, pWhy,
-		pMeta, pUntil,
+		pMeta, pUntil, optionalNumber("partition", "the partition of a pool_partition event"),
 		{name: "at_unix_ms", is: aNumber, rare: true, about: "at_ms in Unix time; absent in streams"}}}
 	eventPageShape = &shape{"EventPage", "Changes after a position.", []property{pPosition, {name: "events", is: objects, of: eventShape, about: "in log order"}}}
 )

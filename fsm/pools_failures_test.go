@@ -10,36 +10,6 @@ import (
 
 // With -v, the tests in this file print their figures beside those of machine version 15.
 
-func TestCrashLoopStopsCostingRequests(t *testing.T) {
-	t.Parallel()
-	type shares struct{ firstMinute, fromThird float64 }
-	for _, seconds := range moreIfFull([]int64{1, 8, 60}, 3, 20, 40) {
-		for name, bad := range map[string]unit{
-			"same ID": {}, "new IDs": {newIDs: true}, "grace": {grace: 30 * second},
-			"closes": {closes: true, newIDs: true}, "of 0.14": {old: true, newIDs: true},
-			"only with work": {needsWork: true},
-		} {
-			bad.lifetime, name = seconds*second, fmt.Sprintf("%d s, %s", seconds, name)
-			old, got := besideVersion15(t, name, func(version uint32) shares {
-				f := newFleet(t, version, 4, unit{})
-				f.add(bad)
-				f.run(8 * minute)
-				if len(f.delayed) > 0 {
-					t.Errorf("%s: innocent partitions were delayed: %v", name, f.delayed)
-				}
-				return shares{f.percent(0, minute), f.percent(2*minute, 8*minute)}
-			})
-			limit := 1.0
-			if bad.needsWork { // It gets a share after each wait, and so costs one TTL in three minutes.
-				limit = 1.5
-			}
-			if got.fromThird >= limit || got.firstMinute > old.firstMinute+0.1 {
-				t.Errorf("%s: %+v percent were unserved, and %+v at version 15", name, got, old)
-			}
-		}
-	}
-}
-
 func TestCrashLoopInPoolsOfOtherSizes(t *testing.T) {
 	t.Parallel()
 	for _, healthy := range []int{1, 40} {
@@ -48,27 +18,6 @@ func TestCrashLoopInPoolsOfOtherSizes(t *testing.T) {
 		f.run(3 * minute)
 		if got := f.percent(minute, 3*minute); got > 0 {
 			t.Errorf("beside %d workers, %.1f percent were unserved", healthy, got)
-		}
-	}
-}
-
-func TestOnlyEarlyDeathsDelayNewWorkers(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ lifetime, pause, least, most int64 }{
-		{5 * second, 0, 20 * second, 35 * second},
-		{115 * second, 0, 175 * second, 183 * second},
-		{125 * second, 0, 0, 3 * second},
-		{5 * second, 290 * second, 5 * second, 13 * second}, // the rest of the five minutes
-		{5 * second, 301 * second, 0, 3 * second},
-	} {
-		f := newFleet(t, NewestVersion, 4, unit{})
-		bad := f.add(unit{lifetime: c.lifetime})
-		f.run(c.lifetime + second - fleetTick)
-		bad.leaves = true
-		f.until(minute, func() bool { return !f.w.log.m.state.workers.Has(workerKey{"p", bad.name}) })
-		f.run(c.pause)
-		if took := f.until(5*minute, f.allOwn(f.add(unit{}))); took < c.least || took > c.most {
-			t.Errorf("%+v: a new worker waited for %d ms", c, took)
 		}
 	}
 }
@@ -164,55 +113,6 @@ func TestCorrectedReleaseGetsPartitions(t *testing.T) {
 	}
 }
 
-func TestBadPartitionIsBlamed(t *testing.T) {
-	t.Parallel()
-	type shares struct{ firstMinute, fromThird, fromTenth float64 }
-	for _, workers := range moreIfFull([]int{4}, 2, 3, 20) {
-		for name, template := range map[string]unit{
-			"same IDs": {}, "new IDs": {newIDs: true}, "closes": {closes: true},
-			"grace": {grace: 30 * second},
-		} {
-			name = fmt.Sprintf("%d workers, %s", workers, name)
-			old, got := besideVersion15(t, name, func(version uint32) shares {
-				f := newFleet(t, version, workers, template)
-				f.poison = 7
-				f.run(20 * minute)
-				if delete(f.delayed, 7); len(f.delayed) > 0 {
-					t.Errorf("%s: these partitions were delayed: %v", name, f.delayed)
-				}
-				return shares{
-					f.percent(0, minute), f.percent(2*minute, 10*minute), f.percent(10*minute, 20*minute),
-				}
-			})
-			limit := old.firstMinute + 0.5
-			if template.grace > 0 { // Only the end of one grace tells the partition from a crash loop.
-				limit = old.firstMinute*1.2 + 0.5
-			}
-			// In the end, one share is unserved for a TTL in every five minutes, if the partition can be
-			// told from others.
-			if got.firstMinute > limit || got.fromThird > old.fromThird+0.5 ||
-				workers > 3 && got.fromTenth > 1 {
-				t.Errorf("%s: got %+v; version 15 has %+v", name, got, old)
-			}
-		}
-	}
-}
-
-// A wait would leave a pool of two to its last worker, which the partition then kills.
-func TestBadPartitionStartsNoWait(t *testing.T) {
-	t.Parallel()
-	for _, workers := range []int{2, 4} {
-		for _, poison := range moreIfFull([]int{7, 44}, 81, 118, 155, 192) {
-			f := newFleet(t, NewestVersion, workers, unit{newIDs: true})
-			f.poison = poison
-			took := f.until(2*minute, func() bool { return f.w.log.m.state.trustOf("p").waitMs != 0 })
-			if took < 2*minute {
-				t.Errorf("%d workers, partition %d: a wait began after %d ms", workers, poison, took)
-			}
-		}
-	}
-}
-
 func TestLongRunningWorkerBeginsCrashLoop(t *testing.T) {
 	t.Parallel()
 	for _, workers := range []int{2, 5} {
@@ -220,7 +120,7 @@ func TestLongRunningWorkerBeginsCrashLoop(t *testing.T) {
 			for _, newIDs := range []bool{false, true} {
 				f := newFleet(t, NewestVersion, workers, unit{newIDs: newIDs})
 				f.units[0].lifetime = seconds * second
-				took := f.until(3*minute, func() bool { return f.w.log.m.state.trustOf("p").waitMs != 0 })
+				took := f.until(3*minute, func() bool { return f.info("waiting_workers") > 0 })
 				f.run(4*minute - took)
 				name := fmt.Sprintf("%d workers, %d s, new IDs: %t", workers, seconds, newIDs)
 				t.Logf("%s: the wait began after %d ms; %.1f percent were unserved in the third minute",
@@ -302,8 +202,8 @@ func TestEarlyEndOfSessionIsDeath(t *testing.T) {
 	})
 	f.run(3 * second)
 	l.must(command.SessionEndEarly{Session: session, Renewed: opened})
-	if f.info("lost_workers") != 1 || f.info("wait_ms") != minWaitMs {
-		t.Errorf("%d were lost, and the wait is %d ms", f.info("lost_workers"), f.info("wait_ms"))
+	if failures := f.failures("gossips"); f.info("lost_workers") != 1 || failures != 1 {
+		t.Errorf("%d were lost, and %d failures were counted", f.info("lost_workers"), failures)
 	}
 }
 
@@ -367,20 +267,28 @@ func TestFirstEarlyDeathKeepsGrace(t *testing.T) {
 	}
 }
 
-// Only one worker gives its session up, so no second failure drops the wait.
 func TestOutageOfClusterBlamesNoWorker(t *testing.T) {
 	t.Parallel()
-	for outage, lost := range map[int64]int64{0: 1, 20 * second: 0} {
+	for outage, deaths := range map[int64]int{0: 1, 20 * second: 0} {
 		f := newFleet(t, NewestVersion, 4, unit{})
 		young := f.add(unit{})
 		f.run(10 * second)
+		share := f.owned(young)
 		f.w.log.must(command.Outages{TotalMilliseconds: outage})
 		f.crash(young)
+		young.leaves = true
 		f.run(13 * second)
-		blamed := int64(f.w.log.m.state.blame.Len())
-		if f.info("lost_workers") != lost || blamed != lost || (f.owned(young) == 0) != (lost == 1) {
-			t.Errorf("outage of %d ms: %d lost, %d blamed, and the next process has %d partitions",
-				outage, f.info("lost_workers"), blamed, f.owned(young))
+		got := []int{
+			int(f.info("lost_workers")), f.w.log.m.state.blame.Len(), f.failures(young.name),
+			len(f.list("lost")), 1 - len(f.list("lost_in_outages")),
+		}
+		if slices.Min(got) != deaths || slices.Max(got) != deaths {
+			t.Fatalf("outage of %d ms: %s", outage, shown(f.w.log.must(command.PoolInfo{Pool: "p"})[0]))
+		}
+		lost := slices.Concat(f.list("lost"), f.list("lost_in_outages"))[0]
+		if string(fieldOf(t, lost, "worker").Text) != young.name ||
+			fieldOf(t, lost, "partitions").Integer != int64(share) {
+			t.Errorf("outage of %d ms: the lost worker is %s", outage, shown(lost))
 		}
 	}
 }
