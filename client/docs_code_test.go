@@ -63,17 +63,14 @@ func transferNested(ctx context.Context, locker *client.Locker, from, to string)
 }
 
 func reportEachMinute(ctx context.Context, locker *client.Locker) {
-	now := time.Now()
-	ticker := time.NewTicker(now.Truncate(time.Minute).Add(time.Minute).Sub(now))
-	defer ticker.Stop()
 	for {
+		due := time.Now().UTC().Truncate(time.Minute).Add(time.Minute)
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
-			ticker.Reset(time.Minute)
+		case <-time.After(time.Until(due)):
 		}
-		outcome, err := locker.OncePer(ctx, "report", time.Minute, writeReport,
+		outcome, err := locker.Once(ctx, "report", due.Format(time.RFC3339), writeReport,
 			client.MaxHold(20*time.Second), client.MaxWait(35*time.Second))
 		if err != nil || outcome == client.RunningElsewhere {
 			log.Print("the report may be missing: ", outcome, err)

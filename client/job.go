@@ -66,6 +66,17 @@ func checkedForJob(held *Held, err error) (*Held, error) {
 // until ctx ends, whatever becomes of the session. After an error, the caller must release the
 // lock.
 func (j *job) mark(ctx context.Context, held *Held) error {
+	ctx, cancel := context.WithTimeout(ctx, held.Session().timing.TTL)
+	defer cancel()
+	if err := j.sendMark(ctx, held); err != nil {
+		return err
+	}
+	held.releasing.Do(func() { held.beginRelease(false).startAfterMark() })
+	return nil
+}
+
+// sendMark repeats JOB.DONE with further options until the cluster answers, or ctx ends.
+func (j *job) sendMark(ctx context.Context, held *Held, options ...string) error {
 	s := held.Session()
 	words := slices.Concat(
 		[]string{"JOB.DONE", held.Name(), strconv.FormatUint(held.Token(), 10)}, j.run.Words())
@@ -73,9 +84,8 @@ func (j *job) mark(ctx context.Context, held *Held) error {
 		words = append(words, "BEGAN", strconv.FormatInt(held.hold.grant.beganMs, 10))
 	}
 	words = append(words, "SESSION", s.id, s.secret, "OWNER", held.hold.owner)
+	words = append(words, options...)
 
-	ctx, cancel := context.WithTimeout(ctx, s.timing.TTL)
-	defer cancel()
 	how := singleAttempt.harmlessIfLate()
 	// A short TTL must leave time for other nodes.
 	how.timeout = min(s.client.options.AttemptTimeout, s.timing.TTL/3)
@@ -83,7 +93,6 @@ func (j *job) mark(ctx context.Context, held *Held) error {
 	for attempt := 1; ; attempt++ {
 		_, _, err := s.client.request(ctx, how, words...)
 		if err == nil {
-			held.releasing.Do(func() { held.beginRelease(false).startAfterMark() })
 			return nil
 		}
 		if failure == nil || ctx.Err() == nil { // the end of ctx would hide the cause

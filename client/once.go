@@ -18,7 +18,7 @@ type Outcome string
 const (
 	Ran              Outcome = "ran"               // this call has done the work
 	AlreadyDone      Outcome = "already-done"      // the run has succeeded before
-	RunningElsewhere Outcome = "running-elsewhere" // the job's lock is taken, and the run is not done
+	RunningElsewhere Outcome = "running-elsewhere" // this run or another has the job's lock
 )
 
 // OnceOption is an option of [Locker.Once] and [Locker.OncePer]: [KeepMark], [MaxWait], or a
@@ -54,10 +54,10 @@ func MaxWait(limit time.Duration) OnceOption {
 // or contain "#once:". The mark's name "NAME#once:TICK" may have 4,096 bytes, and the user needs
 // access to it.
 //
-// Only work that returns nil while its lock is held marks the run. Otherwise Once returns the error
-// of Do, and a retry runs the work again. So the work must commit before it returns, and must
-// return an error if it stops early. If the cluster has no room for the mark, the work is not
-// called.
+// Only work that returns nil while its lock is held, or that calls [MarkDone], marks the run.
+// Otherwise Once returns the error of Do, and a retry runs the work again. So the work must commit
+// before it returns, and must return an error if it stops early. If the cluster has no room for the
+// mark, the work is not called.
 //
 // A run can succeed twice if its lock ends between the work and the mark, as after a crash. Once
 // repeats the mark for the session's TTL, even if ctx or the session has ended. If that fails, it
@@ -73,11 +73,11 @@ func (l *Locker) Once(
 	return l.runJob(ctx, name, jobrun.Run{Tick: tick}, work, options)
 }
 
-// OncePer is like [Locker.Once] for a scheduler that gives no tick. The period is the shortest time
-// between two scheduled runs, from a second to 400 days. A call returns [AlreadyDone] if a
-// successful call began later than half a period before it, however long either has waited.
+// OncePer is like [Locker.Once] for work for which any call will do, such as a clean-up. Successful
+// calls begin at least half a period apart, and the others return [AlreadyDone]. The period is from
+// a second to 400 days.
 //
-// Call it when the run is due. A retry that begins much later needs a tick, because it could count
+// Work that belongs to a scheduled time needs a tick: with a period, a late call or a retry counts
 // as the next run. As with Once, the work must commit before it returns.
 func (l *Locker) OncePer(
 	ctx context.Context, name string, period time.Duration,
@@ -115,16 +115,39 @@ func (l *Locker) runJob(
 		return "", err
 	}
 	defer held.releaseAfterWork(ctx)
-	if err := held.run(ctx, work); err != nil {
+	if err := a.job.work(ctx, held, work); err != nil {
 		return "", err
 	}
-	if err := a.job.mark(context.WithoutCancel(ctx), held); err != nil {
-		// An error would make the caller repeat finished work.
-		cmp.Or(l.client.options.Logger, slog.Default()).WarnContext(ctx,
-			"a finished job could not be marked as done, and may run again",
-			"job", name, "tick", run.Tick, "error", err)
-	}
 	return Ran, nil
+}
+
+// work calls the work of a run, and marks the run if that has succeeded or has called MarkDone.
+func (j *job) work(
+	ctx context.Context, held *Held, work func(ctx context.Context, token uint64) error,
+) error {
+	running, succeeded := &runningJob{job: j, held: held}, false
+	defer func() { // also after a panic
+		if isDone := running.end(); !isDone && !succeeded {
+			return
+		}
+		if err := j.mark(context.WithoutCancel(ctx), held); err != nil {
+			// An error would make the caller repeat finished work.
+			cmp.Or(held.Session().client.options.Logger, slog.Default()).WarnContext(ctx,
+				"a finished job could not be marked as done, and may run again",
+				"job", held.Name(), "tick", j.run.Tick, "error", err)
+		}
+	}()
+	var own error // without the loss that run adds
+	err := held.run(context.WithValue(ctx, runningJobKey{}, running),
+		func(ctx context.Context, token uint64) error {
+			own = work(ctx, token)
+			return own
+		})
+	if running.end() {
+		return afterWork(own)
+	}
+	succeeded = err == nil
+	return err
 }
 
 func (o *onceOptions) check(name string) error {
