@@ -20,7 +20,8 @@ type jobCall struct {
 	history.Operation
 	token             int64
 	worked, succeeded int64 // when its work began, and when that returned without an error
-	lost              bool
+	resumed           int64 // when work that had stalled after its early mark returned
+	lost, stalled     bool
 }
 
 func (c *jobCall) ended(outcome client.Outcome) bool { return c.End.Value == string(outcome) }
@@ -35,7 +36,17 @@ func (c *jobCall) markedBefore(next *jobCall, ttl time.Duration) bool {
 		return false
 	}
 	answered := c.End.At-c.succeeded < int64(ttl) // the client gives up only after a TTL
-	return !c.lost || answered && c.End.At < next.Invoke.At
+	return !c.lost && !c.stalled || answered && c.End.At < next.Invoke.At
+}
+
+// skippedEarly reports whether the call was skipped for its tick while only an early mark can have
+// been the cause.
+func (c *jobCall) skippedEarly(successes []*jobCall) bool {
+	return c.ended(client.AlreadyDone) && c.Invoke.ID != "" &&
+		!slices.ContainsFunc(successes, func(success *jobCall) bool {
+			stalled := success.stalled && (success.resumed == 0 || success.resumed > c.End.At)
+			return success.Invoke.ID == c.Invoke.ID && success.succeeded <= c.End.At && !stalled
+		})
 }
 
 // began returns the times between which the cluster may place the start of the call. A delay of the
@@ -87,6 +98,10 @@ func (r *Run) jobCalls() map[string][]*jobCall {
 			byHold[hold{event.Key, event.Token}] = call
 		case event.Op == workload.OpWorkSucceeds:
 			call.succeeded = event.At
+		case event.Op == workload.OpWorkStalls:
+			call.stalled = true
+		case event.Op == workload.OpWorkResumes:
+			call.resumed = event.At
 		case event.Op == workload.OpJobLost && byHold[hold{event.Key, event.Token}] != nil:
 			byHold[hold{event.Key, event.Token}].lost = true
 		}
@@ -98,13 +113,17 @@ func (r *Run) jobCalls() map[string][]*jobCall {
 // cause.
 func scheduledJobs(run *Run) Result {
 	var violations []string
-	var ran, lost, skippedTicks, skippedPeriods int
+	var ran, lost, skippedTicks, skippedPeriods, skippedEarly int
 	jobs := run.jobCalls()
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		successes := slices.DeleteFunc(slices.Clone(jobs[name]), func(c *jobCall) bool {
 			return !c.mayHaveMarked()
 		})
+		violations = append(violations, run.workAfterSkips(jobs[name])...)
 		for _, call := range jobs[name] {
+			if call.skippedEarly(successes) {
+				skippedEarly++
+			}
 			if violation := run.checkJobCall(call, successes); violation != "" {
 				violations = append(violations, violation)
 			}
@@ -121,10 +140,31 @@ func scheduledJobs(run *Run) Result {
 		}
 	}
 	says := fmt.Sprintf("%d runs succeeded, and %d more lost their lock after the work; "+
-		"%d calls were skipped for their tick and %d for their period",
-		ran, lost, skippedTicks, skippedPeriods)
-	return found("jobs", "skipped calls of both kinds", 2*min(skippedTicks, skippedPeriods), says,
-		violations)
+		"%d calls were skipped for their tick, %d of them by an early mark, and %d for their period",
+		ran, lost, skippedTicks, skippedEarly, skippedPeriods)
+	return found("jobs", "skipped calls of all three kinds",
+		3*min(skippedTicks, skippedEarly, skippedPeriods), says, violations)
+}
+
+// workAfterSkips returns the calls that worked although they began after a skip of their tick. That
+// covers the marks of runners that crashed, and so never learned of them.
+func (r *Run) workAfterSkips(calls []*jobCall) (violations []string) {
+	firstSkip := map[string]int64{}
+	for _, call := range calls {
+		at, seen := firstSkip[call.Invoke.ID]
+		if call.Invoke.ID != "" && call.ended(client.AlreadyDone) && (!seen || call.End.At < at) {
+			firstSkip[call.Invoke.ID] = call.End.At
+		}
+	}
+	for _, call := range calls {
+		if at, seen := firstSkip[call.Invoke.ID]; seen && call.worked != 0 && call.Invoke.At > at {
+			violations = append(violations, fmt.Sprintf(
+				"%s: the call of %s at %s worked for tick %s, which was reported as done at %s",
+				call.Invoke.Key, call.Invoke.Process, r.seconds(call.Invoke.At), call.Invoke.ID,
+				r.seconds(at)))
+		}
+	}
+	return violations
 }
 
 // checkJobCall returns how a call breaks the rules, or "".

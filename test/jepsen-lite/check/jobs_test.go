@@ -20,6 +20,9 @@ type testCall struct {
 	lost                      bool
 }
 
+// stalledTick is a tick whose work stalls after an early mark, until the end of its call.
+const stalledTick = "stalls"
+
 func ranCall(tick string, begin int64) testCall {
 	return testCall{tick, begin, begin + 10, begin + 20, begin + 30, client.Ran, false}
 }
@@ -46,6 +49,10 @@ func checkCalls(t *testing.T, calls ...testCall) Result {
 		add(call.begin, history.Invoke, workload.OpOnce)
 		add(call.work, history.Note, workload.OpWorkBegins)
 		add(call.succeed, history.Note, workload.OpWorkSucceeds)
+		if call.tick == stalledTick && call.succeed != 0 {
+			add(call.succeed+1, history.Note, workload.OpWorkStalls)
+			add(max(0, call.end-1), history.Note, workload.OpWorkResumes)
+		}
 		if call.lost {
 			add(call.succeed+1, history.Note, workload.OpJobLost)
 		}
@@ -86,7 +93,7 @@ func TestJobsChecker(t *testing.T) {
 		"a retry runs":              {[]testCall{failed, ranCall("a", 200)}, 0},
 		"a retry is skipped":        {[]testCall{failed, skippedCall("a", 200)}, 1},
 		"another tick is skipped":   {[]testCall{ranCall("a", 100), skippedCall("b", 200)}, 1},
-		"a skip precedes the run":   {[]testCall{skippedCall("a", 100), ranCall("a", 200)}, 1},
+		"a skip precedes the run":   {[]testCall{skippedCall("a", 100), ranCall("a", 200)}, 2},
 		"a death, then a run":       {[]testCall{died, ranCall("a", 3000)}, 0},
 		"a death, then a skip":      {[]testCall{died, skippedCall("a", 3000)}, 0},
 		"a crash counts as done":    {[]testCall{diedWorking, skippedCall("a", 3000)}, 1},
@@ -96,6 +103,8 @@ func TestJobsChecker(t *testing.T) {
 		"a late mark is ignored":    {[]testCall{markedLate, ranCall("a", 1600)}, 1},
 		"a holder's mark is denied": {[]testCall{markRefused, ranCall("a", 3000)}, 1},
 		"a run without work":        {[]testCall{{tick: "a", begin: 1, end: 2, outcome: client.Ran}}, 1},
+		"the mark of a dead runner vanishes": {
+			[]testCall{died, skippedCall("a", 3000), ranCall("a", 4000)}, 1},
 
 		"a skip in the first half":  {[]testCall{ranCall("", 100), skippedCall("", 1400)}, 0},
 		"a run in the first half":   {[]testCall{ranCall("", 100), ranCall("", 1400)}, 1},
@@ -114,12 +123,24 @@ func TestJobsChecker(t *testing.T) {
 	}
 }
 
-func TestJobsCheckerNeedsTicksAndPeriods(t *testing.T) {
-	calls := []testCall{ranCall("a", 100), skippedCall("a", 200), ranCall("", 100)}
-	if got := checkCalls(t, calls...); got.Verdict != Unknown {
-		t.Errorf("without a skipped period, the verdict is %s", got.Verdict)
-	}
-	if got := checkCalls(t, append(calls, skippedCall("", 200))...); got.Verdict != Valid {
-		t.Errorf("the verdict is %s: %s", got.Verdict, got.Says)
+func TestJobsCheckerNeedsEachKindOfSkip(t *testing.T) {
+	stalled := testCall{stalledTick, 100, 110, 120, 1500, client.Ran, true}
+	crashed := testCall{tick: stalledTick, begin: 100, work: 110, succeed: 120}
+	period, periodSkip := ranCall("", 100), skippedCall("", 200)
+	for name, test := range map[string]struct {
+		calls []testCall
+		want  Verdict
+	}{
+		"no skipped period": {[]testCall{stalled, skippedCall(stalledTick, 200), period}, Unknown},
+		"a skip only after the stall": {
+			[]testCall{stalled, skippedCall(stalledTick, 2000), period, periodSkip}, Unknown},
+		"a skip during the stall": {
+			[]testCall{stalled, skippedCall(stalledTick, 200), period, periodSkip}, Valid},
+		"a skip after a crash": {
+			[]testCall{crashed, skippedCall(stalledTick, 9000), period, periodSkip}, Valid},
+	} {
+		if got := checkCalls(t, test.calls...); got.Verdict != test.want {
+			t.Errorf("%s: the verdict is %s: %s", name, got.Verdict, got.Says)
+		}
 	}
 }

@@ -24,6 +24,10 @@ const (
 	// OpWorkBegins and OpWorkSucceeds are notes of the calling process, with the token.
 	OpWorkBegins   = "work-begins"
 	OpWorkSucceeds = "work-succeeds"
+	// OpWorkStalls notes that the work has called MarkDone, and now outlasts its lock. The cluster
+	// cannot tell that from a crash until OpWorkResumes, which a killed client never notes.
+	OpWorkStalls  = "work-stalls"
+	OpWorkResumes = "work-resumes"
 	// OpJobLost notes the token of a job's lock that its client has found to be lost.
 	OpJobLost = "job-lost"
 )
@@ -34,6 +38,7 @@ const (
 	jobPeriod  = 4 * time.Second
 	tickLength = 500 * time.Millisecond
 	lateTicks  = 8 // a call may be for any of the latest ticks
+	stallTime  = 1500 * time.Millisecond
 )
 
 var errWorkFails = errors.New("the work fails")
@@ -86,7 +91,11 @@ func (a *Actor) drawRun() history.Event {
 }
 
 func (a *Actor) callJob(ctx context.Context, locker *client.Locker) {
-	wait := client.MaxWait(time.Duration(a.Random.IntN(3)) * a.TTL)
+	options := []client.OnceOption{client.MaxWait(time.Duration(a.Random.IntN(3)) * a.TTL)}
+	stalls := a.Random.IntN(8) == 0
+	if stalls {
+		options = append(options, client.MaxHold(stallTime/2))
+	}
 	limit, cancel := context.WithTimeout(context.Background(), 2*a.TTL+a.timeout())
 	defer cancel()
 	call := a.Record.Invoke(a.drawRun())
@@ -98,17 +107,23 @@ func (a *Actor) callJob(ctx context.Context, locker *client.Locker) {
 			return errWorkFails
 		}
 		a.Record.Note(history.Event{Op: OpWorkSucceeds, Key: call.Key, Token: call.Token})
+		if stalls {
+			client.MarkDone(working)
+			a.Record.Note(history.Event{Op: OpWorkStalls, Key: call.Key, Token: call.Token})
+			time.Sleep(stallTime)
+			a.Record.Note(history.Event{Op: OpWorkResumes, Key: call.Key, Token: call.Token})
+		}
 		return nil
 	}
 	var result client.Outcome
 	var err error
 	if call.ID != "" {
-		result, err = locker.Once(limit, call.Key, call.ID, work, wait)
+		result, err = locker.Once(limit, call.Key, call.ID, work, options...)
 	} else {
-		result, err = locker.OncePer(limit, call.Key, jobPeriod, work, wait)
+		result, err = locker.OncePer(limit, call.Key, jobPeriod, work, options...)
 	}
 	call.Value = string(result)
-	if err != nil { // no error leaves a mark
+	if err != nil { // only work that fails has an error, and that leaves no mark
 		a.Record.End(call, history.Fail, err)
 		return
 	}
