@@ -87,8 +87,9 @@ func SetHeaders(header http.Header, fence guard.Fence) {
 
 // Guard lets requests in by their tokens.
 type Guard struct {
-	marks   Marks
-	options Options
+	marks      Marks
+	options    Options
+	webSockets webSockets
 }
 
 // New makes a guard. Several may share marks.
@@ -131,7 +132,7 @@ func (g *Guard) isWrite(request *http.Request) bool {
 		return true
 	case g.options.Writes != nil:
 		return g.options.Writes(request)
-	case strings.EqualFold(request.Header.Get("Upgrade"), "websocket"):
+	case isWebSocket(request):
 		return true // the method says nothing about the messages that follow
 	}
 	return g.options.Unguarded != nil && !g.options.Unguarded(request)
@@ -183,6 +184,7 @@ func (g *Guard) admit(writer http.ResponseWriter, request *http.Request) (admiss
 			return admission{}, err
 		}
 	}
+	g.webSockets.endOlderThan(fence)
 	admitted, err := enter(ctx, g.marks, fence)
 	return admitted, g.options.Verify.Explain(ctx, err)
 }

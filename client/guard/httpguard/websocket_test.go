@@ -1,0 +1,114 @@
+package httpguard_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/client/guard/httpguard"
+)
+
+// socketServer is an upstream that echoes. After its input, it works until finish closes.
+type socketServer struct {
+	floods             bool // it also sends without end
+	inputEnded, finish chan struct{}
+}
+
+func (s socketServer) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
+	if request.Method != http.MethodGet {
+		return
+	}
+	conn, _, err := http.NewResponseController(writer).Hijack()
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_, _ = io.WriteString(conn,
+		"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+	output := io.Writer(conn)
+	if s.floods {
+		output = io.Discard
+		go func() {
+			for err := error(nil); err == nil; {
+				_, err = conn.Write(make([]byte, 1<<16))
+			}
+		}()
+	}
+	_, _ = io.Copy(output, conn)
+	close(s.inputEnded)
+	<-s.finish
+}
+
+// openSocket returns a proxy, and a WebSocket through it with token 33 of the lock "job".
+func openSocket(t *testing.T, s socketServer) (http.Handler, io.ReadWriter) {
+	t.Helper()
+	upstream := httptest.NewServer(s)
+	t.Cleanup(upstream.Close)
+	g := guarded(t, httpguard.Options{MaxWait: 100 * time.Millisecond})
+	proxy, err := httpguard.NewProxy(
+		&url.URL{Scheme: "http", Host: upstream.Listener.Addr().String()}, g, httpguard.ProxyOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	front := httptest.NewServer(proxy)
+	t.Cleanup(front.Close)
+	conn, err := net.Dial("tcp", front.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	_, _ = fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n",
+		"Upgrade: websocket\r\nFencing-Lock: job\r\nFencing-Token: 33\r\n\r\n")
+	reader := bufio.NewReader(conn)
+	response, err := http.ReadResponse(reader, nil)
+	if err != nil || response.StatusCode != http.StatusSwitchingProtocols {
+		t.Fatalf("the handshake got %v, %v", response, err)
+	}
+	_ = response.Body.Close()
+	return proxy, struct {
+		io.Reader
+		io.Writer
+	}{reader, conn}
+}
+
+func TestNewerTokenEndsTheWebSocketOfAStoppedHolder(t *testing.T) {
+	for _, floods := range []bool{false, true} {
+		s := socketServer{floods, make(chan struct{}), make(chan struct{})}
+		proxy, _ := openSocket(t, s)
+		for range 2 {
+			if status, _ := put(t, proxy, "34"); status != http.StatusServiceUnavailable {
+				t.Errorf("the successor got %d while the upstream worked, want 503", status)
+			}
+		}
+		select {
+		case <-s.inputEnded:
+		case <-time.After(20 * time.Second):
+			t.Fatal("the WebSocket still blocks the successor")
+		}
+		close(s.finish)
+		for status, tries := 0, 0; status != http.StatusOK; tries++ {
+			if status, _ = put(t, proxy, "34"); tries == 200 {
+				t.Fatalf("the successor got %d after the upstream had closed", status)
+			}
+		}
+	}
+}
+
+func TestWebSocketOutlastsItsOwnTokenAndOtherLocks(t *testing.T) {
+	s := socketServer{false, make(chan struct{}), make(chan struct{})}
+	close(s.finish)
+	proxy, socket := openSocket(t, s)
+	put(t, proxy, "32")
+	put(t, proxy, "33")
+	send(t, proxy, http.MethodPut, "", httpguard.LockHeader, "other", httpguard.TokenHeader, "34")
+	_, _ = io.WriteString(socket, "ping")
+	if _, err := io.ReadFull(socket, make([]byte, 4)); err != nil {
+		t.Errorf("the WebSocket has ended: %v", err)
+	}
+}
