@@ -4,8 +4,8 @@ import "strings"
 
 // LoneCallSQLState is the code with which the guard of [Guard.Migration] refuses a call that
 // protects nothing: one that autocommit mode commits by itself, and in PostgreSQL also one that is
-// part of a write. PostgreSQL never raises it for a call that runs inside a function, a procedure
-// or a DO block.
+// part of a write. In PostgreSQL, a call from a function, a procedure or a DO block never counts as
+// alone.
 const LoneCallSQLState = "25P01"
 
 const (
@@ -15,27 +15,47 @@ const (
 		"send BEGIN, then the call alone, and then the write"
 )
 
-// codePostgreSQL is an expression for the client's message without strings and comments. Migration
-// tools scan the patterns of this file, so these have no backslash, no comment and no colon.
-const codePostgreSQL = `regexp_replace(lower(coalesce(current_query(), '')),
-      '''[^'']*''|[$][a-z_]*[$].*[$][a-z_]*[$]|/[*]([^*]|[*]+[^*/])*[*]+/|[-][-][^' || chr(10) ||
-      ']*|[^!-~]', ' ', 'g')`
+// codePostgreSQL returns an expression for the client's message without strings, comments and
+// quoted names other than the guard's. Migration tools scan the patterns of this file, so these
+// have no backslash, no comment and no colon.
+func (g *Guard) codePostgreSQL() string {
+	const backslash, tag = "' || repeat(chr(92), 2) || '", "[$]([a-z_][a-z0-9_]*|)[$]"
+	name := g.lowerName()
+	return `regexp_replace(
+      replace(lower(coalesce(current_query(), '')), '"` + name + `"', ' ` + name + `'),
+      '''[^'']*''|e''([^''` + backslash + `]|` + backslash + `.|'''')*''|"[^"]*"|' ||
+      '` + tag + `.*` + tag + `|' ||
+      '/[*]([^*]|[*]+[^*/])*[*]+/|[-][-][^' || chr(10) || ']*|[^!-~]', ' ', 'g')`
+}
 
-// noteCallPostgreSQL is the end of the function. A function cannot see whether it is in a
+// lowerName returns the function's name without its schema, in lower case.
+func (g *Guard) lowerName() string { return strings.ToLower(unqualified(g.options.Table)) }
+
+// noteCallPostgreSQL returns the end of the function. A function cannot see whether it is in a
 // transaction block, so it notes the time of its message for the trigger, which runs at the commit.
 //
 // The call is direct if no function of the user lies between it and the client's statement. A
 // command number above 0 in a transaction that has written nothing shows that a write has begun.
-const noteCallPostgreSQL = `
-  setting := set_config(CASE WHEN direct THEN 'coordd.call' ELSE 'coordd.nested' END,
-    message, true);
+//
+// The planner can inline an SQL function of the user, whose call then looks direct. Its message
+// names neither this function nor a prepared statement.
+func (g *Guard) noteCallPostgreSQL() string {
+	return `
+  IF NOT direct OR current_setting('coordd.call', true) IS DISTINCT FROM message
+      AND current_query() !~* '(^|[^a-z0-9_])(` + g.lowerName() + `|execute)[^a-z0-9_]' THEN
+    setting := set_config('coordd.nested', message, true);
+  END IF;
+  IF direct THEN
+    setting := set_config('coordd.call', message, true);
+  END IF;
   IF direct AND first_write AND command > 0 AND read_committed THEN
     setting := set_config('coordd.in_write', message, true);
   END IF;`
+}
 
 // callPatternPostgreSQL returns a pattern for the beginning of a call in codePostgreSQL.
 func (g *Guard) callPatternPostgreSQL() string {
-	return `[^;a-z0-9_]` + strings.ToLower(unqualified(g.options.Table)) + `"? *[(]`
+	return `[^;a-z0-9_]` + g.lowerName() + ` *[(]`
 }
 
 // refuseCallInWritePostgreSQL returns the statements that refuse a call inside a write, which has
@@ -49,8 +69,8 @@ func (g *Guard) refuseCallInWritePostgreSQL() string {
 	return `
   IF direct AND read_committed AND current_setting('coordd.call', true) IS DISTINCT FROM message
       AND current_query() ~* 'insert|update|delete|merge' THEN
-    IF substring(` + codePostgreSQL + `, '` + statement + `')
-        ~ '^ *(with .*[()] *)?(insert +into|update|delete +from|merge +into)[ "]' THEN
+    IF substring(` + g.codePostgreSQL() + `, '` + statement + `')
+        ~ '^ *(with .*[()] *)?(insert +into|update|delete +from|merge +into) ' THEN
       IF NOT EXISTS (SELECT FROM {table}
           WHERE name = lock_name AND inside = txid_current_if_assigned()) THEN
         RAISE '` + callInWriteMessage + `'
@@ -85,7 +105,7 @@ BEGIN
     RETURN NULL;
   END IF;
   context := set_config('coordd.call', '', true);
-  code := ` + codePostgreSQL + `;
+  code := ` + g.codePostgreSQL() + `;
   IF code ~ '(^|;) *(begin|start|commit|end|prepare +transaction|set +constraints)' THEN
     RETURN NULL;
   END IF;

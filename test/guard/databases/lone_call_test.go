@@ -75,6 +75,8 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 			forms = []string{
 				plainCall, plainCall + ";", "/* app='shop'; commit */ " + plainCall + " -- ; commit",
 				plainCall + strings.Repeat(" ", 40000) + "x",
+				`SELECT coordd_fence(E'O\'Brien; x', 34)`, `SELECT coordd_fence(E'a''\'; x\\', 34)`,
+				plainCall + ` AS "a; b"`, "SELECT coordd_fence($q1$a; b$q1$, 34)",
 				"SELECT coordd_fence('a; commit', 34), coordd_fence('accounts', 34)",
 				plainCall + "; SELECT coordd_fence('other', 34)",
 				"SELECT coordd_fence(name, 34) FROM unnest(ARRAY['accounts', 'other']) AS name",
@@ -101,6 +103,40 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 	})
 }
 
+// The planner inlines these functions, so their calls have no context.
+func TestCallFromInlinedFunctionIsNotAlone(t *testing.T) {
+	eachServer(t, postgreSQL, sqlguard.Options{}, func(b *bench) {
+		b.db.SetMaxOpenConns(1)
+		execute(b.T, b.db, append(b.marks.Migration(),
+			"CREATE FUNCTION my_coordd_fence(t bigint) RETURNS bigint "+
+				"LANGUAGE sql AS $$SELECT coordd_fence('accounts', t)$$",
+			"CREATE FUNCTION pay(t bigint, n int) RETURNS void LANGUAGE plpgsql AS $$ BEGIN "+
+				"FOR i IN 1..n LOOP "+plainWrite+"; END LOOP; END $$",
+			"CREATE FUNCTION payroll(t bigint, n int) RETURNS void "+
+				"LANGUAGE sql AS $$SELECT pay(coordd_fence('accounts', t), n)$$",
+			"PREPARE lone AS "+plainCall)...)
+		for _, use := range []string{
+			"SELECT payroll(34, 0)", "SELECT payroll(34, 1)", "SELECT my_coordd_fence(34)",
+			"SELECT my_coordd_fence(34); NOTIFY paid",
+		} {
+			if _, err := b.db.ExecContext(b.Context(), use); err != nil {
+				b.Errorf("%s: %v", use, err)
+			}
+		}
+		if _, err := b.db.ExecContext(b.Context(), "SELECT payroll($1, 0)", 34); err != nil {
+			b.Errorf("with parameters: %v", err)
+		}
+		for _, use := range []string{
+			"EXECUTE lone", `SELECT "coordd_fence"/**/('accounts', 34)`, strings.ToUpper(plainCall),
+			plainWrite + " AND my_coordd_fence(34) > 0",
+		} {
+			if _, err := b.db.ExecContext(b.Context(), use); !isLoneCall(err) {
+				b.Errorf("%s: got %v", use, err)
+			}
+		}
+	})
+}
+
 // Such a write has taken its snapshot before the call waits for the former holder.
 func TestCallInsideWriteFails(t *testing.T) {
 	eachServer(t, postgreSQL, sqlguard.Options{}, func(b *bench) {
@@ -115,6 +151,7 @@ func TestCallInsideWriteFails(t *testing.T) {
 		}
 		for _, write := range []string{
 			insert + "';' <> '' AND " + called, "/* it's; */ -- größe\n" + plainWrite + " AND " + called,
+			`UPDATE"accounts" SET "balance" = 1 WHERE "coordd_fence"('accounts', 34) > 0`,
 			"DELETE FROM accounts WHERE " + called, plainWrite + " RETURNING " + called,
 			"WITH f AS (" + plainCall + ") " + insert + "EXISTS (SELECT FROM f)",
 			"WITH w AS (" + insert + called + " RETURNING id) SELECT * FROM w",
@@ -156,6 +193,7 @@ func TestCorrectCallsAreNotRefused(t *testing.T) {
 			uses = append(uses, [][]string{
 				{call + "; " + plainWrite}, {call + "; SELECT * FROM accounts"}, {"SELECT look()"},
 				{noRows + "; " + call + "; " + plainWrite}, {call + ", pay()"},
+				{`SELECT coordd_fence(E'\\', 34) AS "it's"; NOTIFY "a"`}, {call + `, '\'; NOTIFY a`},
 				{"SELECT insert_once()"}, {"SELECT wrapper()"},
 				{"SELECT wrapper(), coordd_fence('other', 34)"},
 				{"BEGIN; " + call + "; COMMIT"}, {"BEGIN", call + "; -- it's größer\nEND"},
