@@ -50,12 +50,12 @@ func TestS31_DaemonOfAServiceIsGoneBeforeTheRelease(t *testing.T) {
 	}
 }
 
-// The signal must not wait for the command's exit or for --stop-timeout, because neither comes.
+// The signal must not wait for --stop-timeout.
 func TestDaemonOfAServiceGetsOneSIGTERMAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, script := range map[string]string{
 		"the command dies":     `setsid -f "$0" as tool`,
-		"the command waits":    `setsid -f "$0" as tool; trap : TERM`,
+		"the command exits":    `setsid -f "$0" as tool; trap 'exit 0' TERM`,
 		"in a shell":           `setsid -f ` + inShell("tool"),
 		"under a wrapper":      `setsid -f "$0" as wrapper group "$0" as tool`,
 		"after a double fork":  `setsid -w sh -c '"$0" as tool &' "$0"`,
@@ -80,6 +80,38 @@ func TestDaemonOfAServiceGetsOneSIGTERMAtOnce(t *testing.T) {
 			if output := j.output(); strings.Count(output, "tool: signal") != 1 ||
 				!strings.Contains(output, "tool: saved") || j.stillness() > j.moment(releasedFile) {
 				t.Errorf("want one signal, and a clean stop before the release:\n%s", output)
+			}
+		})
+	}
+}
+
+// A leader may write its last data to the database that it has started.
+func TestServiceKeepsItsDaemonWhileItStops(t *testing.T) {
+	t.Parallel()
+	for name, next := range map[string]func(*job){
+		"the command exits":   func(j *job) { j.do("go") },
+		"the signal repeats":  func(j *job) { j.signalFront(syscall.SIGTERM) },
+		"the front is killed": func(j *job) { j.signalFront(syscall.SIGKILL) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j := startService(t, time.Hour, `setsid -f "$0" as tool; trap 'echo stopping' TERM
+				echo ready; until [ -e "$1/go" ]; do sleep 0.02; done`)
+			j.awaitOutput("ready")
+			j.awaitBeats(1)
+			j.signalFront(syscall.SIGTERM)
+			j.awaitOutput("stopping")
+			j.awaitBeatAfter(4 * maxBlink)
+			if strings.Contains(j.output(), "tool: signal") {
+				t.Errorf("the daemon was stopped before the command:\n%s", j.output())
+			}
+			next(j)
+			j.awaitOutput("tool: signal")
+			j.do("go")
+			j.do(finishFile)
+			await(t, "the release", func() bool { return j.moment(releasedFile) != 0 })
+			if j.stillness() > j.moment(releasedFile) {
+				t.Errorf("the lock was released while the daemon ran:\n%s", j.output())
 			}
 		})
 	}

@@ -58,12 +58,14 @@ func (w *watch) deliver(signal syscall.Signal) {
 }
 
 // terminateOrphanedSteps sends SIGTERM for the parents that have exited without passing it on.
+// A command may need its daemons while it stops, so they get it after its exit, unless its time is
+// limited.
 func (w *watch) terminateOrphanedSteps() {
 	if w.termination == nil {
 		return
 	}
 	w.termination.pending = slices.DeleteFunc(w.termination.pending, func(one step) bool {
-		if one.parent.isAlive() {
+		if one.parent.isAlive() || one.isDetached && !w.exited && w.ending == nil {
 			return false
 		}
 		for _, process := range one.unreached {
