@@ -40,9 +40,13 @@ func (j *jobOptions) check(o *options, job, periodOnly string) {
 func (j *jobOptions) authorize(r request, job string) *command.Reply {
 	j.run.MaxStateBytes = r.service.maxStateBytes
 	account := r.who.Account
-	if j.run.Tick != "" && !account.UsesAll() && !account.Uses(command.MarkName(job, j.run.Tick)) {
-		return new(command.Errorf(command.CodeNoPermission, "No permissions to access a key: a run "+
-			"with a tick also needs the name %q", command.MarkName(job, j.run.Tick)))
+	if j.run.Tick == "" || account.UsesAll() {
+		return nil
+	}
+	if mark := command.MarkName(job, j.run.Tick); !account.Uses(mark) {
+		refusal := account.NotItsName(mark)
+		refusal.Text = append(refusal.Text, "; a run with a tick also needs that name"...)
+		return &refusal
 	}
 	return nil
 }
@@ -178,7 +182,7 @@ func parseJobForget(r request) (Call, *command.Reply) {
 		o.fail(errorf("JOB.FORGET needs REASON text for the audit log"))
 	case prefix == op.Match && account.Uses(prefix), account.UsesAllOf(prefix):
 	default:
-		o.fail(NoName())
+		o.fail(account.NotItsName(op.Match))
 	}
 	removal, what := command.Op(op), "began to remove marks of jobs"
 	if statuses {

@@ -1,7 +1,9 @@
 package native
 
 import (
+	"bytes"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -38,6 +40,26 @@ func TestErrorForAForbiddenNameShowsTheUsersNames(t *testing.T) {
 		if text := string(refusal.Text); refusal.Code != command.CodeNoPermission || len(text) > 1000 ||
 			!strings.HasPrefix(text, string(NoName().Text)) || !strings.Contains(text, c.want) {
 			t.Errorf("got %.1000s, want %s", text, c.want)
+		}
+	}
+}
+
+func TestErrorsOfJobsShowTheUsersNames(t *testing.T) {
+	t.Parallel()
+	account := &Account{permissions: access.Everything()}
+	account.Name, account.permissions.Names = "billing", access.ScopeOf([]string{"job"})
+	r := request{service: &Service{}, who: Caller{Account: account, Address: &net.TCPAddr{}}}
+	r.argv = bytes.Fields([]byte("JOB.FORGET job* REASON r"))
+	_, forget := parseJobForget(r)
+	tick := (&jobOptions{run: command.JobRun{Tick: "7"}}).authorize(r, "job")
+	for name, refusal := range map[string]*command.Reply{"job*": forget, "job#once:7": tick} {
+		want := fmt.Sprintf(`%s: %q is outside the names of user billing, who may use only ["job"]`,
+			NoName().Text, name)
+		if refusal == nil {
+			t.Errorf("%s is allowed", name)
+		} else if refusal.Code != command.CodeNoPermission ||
+			!strings.HasPrefix(string(refusal.Text), want) {
+			t.Errorf("got %s, want %s", refusal.Text, want)
 		}
 	}
 }
