@@ -290,6 +290,10 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 			remaining := max(1, int64(status.waitingUntil-v.clock))
 			reply.Elements = append(reply.Elements, text("wait_ms"), command.Integer(remaining))
 		}
+		if w.state == workerLeaving && v.s.atLeast(versions.Failures) {
+			warmup := v.s.policyOf(op.Member.Pool).Warmup
+			reply.Elements = append(reply.Elements, text("warmup_ms"), command.Integer(warmup))
+		}
 	}
 	return v.withPolicy(reply, op.Member.Pool, v.preparationsFor(op.Member))
 }

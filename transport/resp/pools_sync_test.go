@@ -96,6 +96,20 @@ func (w *syncingWorker) progress() string {
 	return options.String()
 }
 
+func TestLeavingWorkerLearnsTheWarmUp(t *testing.T) {
+	t.Parallel()
+	for options, want := range map[string]int64{"": 0, "BALANCE load": 0, "WARMUP 5000": 5000} {
+		synctest.Test(t, func(t *testing.T) {
+			d := openInProcess(t, transporttest.NewFrozenNode(), nil)
+			d.dial().do("POOL.CREATE p PARTITIONS 8 DEBOUNCE 0 " + options)
+			reply := joinAndSync(d, "a", "STARTED").sync("STARTED LEAVING")
+			if got := field(t, reply, "warmup_ms"); got != want {
+				t.Errorf("%q: got %s, want a warm-up of %d ms", options, show(reply), want)
+			}
+		})
+	}
+}
+
 func TestPoolSyncHandsOverAndLeaves(t *testing.T) {
 	t.Parallel()
 	atBothVersions(t, func(t *testing.T, d *door) {
