@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // With -v, the tests in this file print their figures beside those of machine version 15.
@@ -54,6 +55,7 @@ func TestDeployRightAfterCrash(t *testing.T) {
 
 // The workers die if they have more than 60 partitions, so four are too few and eight are enough.
 func TestOverloadedPoolTakesNewWorkers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, newIDs := range []bool{false, true} {
 		for _, after := range []int64{5, 20, 33, 47, 90} {
@@ -80,6 +82,7 @@ func TestOverloadedPoolTakesNewWorkers(t *testing.T) {
 }
 
 func TestCorrectedReleaseGetsPartitions(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, workers := range []int{1, 4} {
 		for _, seconds := range []int64{1, 8, 60} {
@@ -114,6 +117,7 @@ func TestCorrectedReleaseGetsPartitions(t *testing.T) {
 }
 
 func TestLongRunningWorkerBeginsCrashLoop(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, workers := range []int{2, 5} {
 		for _, seconds := range moreIfFull([]int64{3, 20}, 1, 8, 60) {
@@ -209,6 +213,7 @@ func TestEarlyEndOfSessionIsDeath(t *testing.T) {
 
 // Whatever kills workers without regard to their partitions, no grant is delayed.
 func TestInnocentPartitionsAreNotDelayed(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for i, template := range []unit{{}, {newIDs: true}, {closes: true}, {grace: 30 * second}} {
 		type size struct{ workers, bad int }

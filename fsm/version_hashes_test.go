@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
 // poolHistoryHashes has, by machine version, the result of poolHistories in the build that
@@ -24,6 +25,7 @@ var poolHistoryHashes = map[uint32]uint64{
 // Builds share a cluster during an upgrade, so a rule must neither apply before its version nor be
 // missing in it. The golden logs have too few pool commands to show that.
 func TestPoolsKeepTheirRulesAtEachVersion(t *testing.T) {
+	testsize.Slow(t)
 	for version := uint32(11); version <= fsm.NewestVersion; version++ {
 		if got, want := poolHistories(t, version), poolHistoryHashes[version]; got != want {
 			t.Errorf("version %d has the hash %#016x, want %#016x", version, got, want)
