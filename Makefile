@@ -28,7 +28,7 @@ release: ## build programs for all systems, and packages, into dist/
 
 .PHONY: packages
 packages: ## install the packages and the container image, as root on Debian
-	.ci/run packages
+	.ci/run os-packages
 
 .PHONY: changed
 changed: ## check the packages and pages that differ from main, and print the areas for them

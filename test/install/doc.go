@@ -11,6 +11,6 @@
 // With -packages, the tests also build a release of the last commit. They install it with apt and
 // dnf, by hand and with deploy/install, on copies of this machine that run systemd and sshd. They
 // start its image in a Docker engine of their own, and install it in an empty Debian. That needs
-// root, and the programs that ".ci/run packages installer" installs. A test is skipped if the
+// root, and the programs that ".ci/run deploy" installs. A test is skipped if the
 // kernel lacks a feature that its sandbox needs.
 package install
