@@ -42,6 +42,8 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
+      - name: Install the Maven that the Java package requires
+        run: .ci/setup java && echo "$(go env GOPATH)/coordd-tools/bin" >>"$GITHUB_PATH"
       - run: deploy/release
       # deploy/release leaves out a lock package that it cannot build, but a release needs all.
       - run: ls dist/*.whl dist/*.tgz dist/*.jar
