@@ -137,6 +137,19 @@ groups:
         annotations:
           summary: "{{ $labels.job }} will soon refuse scheduled jobs: their marks are near the limit"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddjobmarksnearlyfull
+      - alert: CoorddJobFailing
+        # One failure is not enough, because another instance may be taking the run over. The second
+        # part keeps the alert while no node is ready, as during a restart of all nodes.
+        expr: >-
+          max by (job, name) (coordd_job_consecutive_failures
+            and on (job, instance) coordd_ready == 1) >= 2
+          or max by (job, name) (last_over_time(coordd_job_consecutive_failures[1h])) >= 2
+            unless on (job) coordd_ready == 1
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "the scheduled job {{ $labels.name }} has failed {{ $value }} times in a row"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddjobfailing
       - alert: CoorddWrongPasswords
         expr: sum by (job) (increase(coordd_wrong_passwords_total[5m])) > 10
         labels: {severity: ticket}

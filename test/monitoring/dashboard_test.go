@@ -16,6 +16,8 @@ func TestShippedConfigurationFillsDashboard(t *testing.T) {
 	users.Go(func() { w.usePool(ctx) })
 	defer users.Wait()
 	defer stop()
+	w.runJob("report", 1, true)
+	w.runJob("report", 2, false)
 	p := startPrometheus(t, w, shippedTimes)
 	hasData := func(q query) bool {
 		// Only the nodes of the other jobs have certificates.

@@ -38,7 +38,10 @@ func TestAlerts(t *testing.T) {
 		t.Errorf("want only the certificate alert, got: %v", fired)
 	}
 
+	w.runJob("report", 1, false)
+	w.runJob("report", 2, false)
 	w.breakPools()
+	p.awaitAlert("CoorddJobFailing")
 	p.awaitAlert("CoorddPoolWarmupTimeouts")
 	p.awaitAlert("CoorddPoolHandoverOverdue")
 	p.awaitAlert("CoorddPoolPartitionsUnowned")

@@ -39,8 +39,9 @@ const (
 	shortTimes          // alerts fire within seconds
 )
 
-// startPrometheus runs the shipped configuration and rules against local targets.
-func startPrometheus(t *testing.T, w *world, times timing) *prometheus {
+// startPrometheus runs the shipped configuration and rules against local targets, with any further
+// groups of rules.
+func startPrometheus(t *testing.T, w *world, times timing, groups ...string) *prometheus {
 	t.Helper()
 	address, err := freeport.Address()
 	if err != nil {
@@ -48,7 +49,7 @@ func startPrometheus(t *testing.T, w *world, times timing) *prometheus {
 	}
 	p := &prometheus{t: t, folder: t.TempDir(), address: address, times: times,
 		fired: map[string]bool{}}
-	rules := read(t, deployed, "alerts.yml")
+	rules := read(t, deployed, "alerts.yml") + strings.Join(groups, "")
 	if times == shortTimes {
 		rules = minutes.ReplaceAllString(rules, "${1}${2}s")
 	}

@@ -60,6 +60,8 @@ var statusGauges = []gauge{
 		func(s transport.Status) float64 { return float64(s.MaxStateMemory) }),
 	newGauge("coordd_job_marks", "Ticks of scheduled jobs that are marked as done.",
 		func(s transport.Status) float64 { return float64(s.JobMarks) }),
+	newGauge("coordd_job_reservations", "Lost runs that keep the room for a late mark, for a day.",
+		func(s transport.Status) float64 { return float64(s.JobReservations) }),
 	newGauge("coordd_job_memory_bytes",
 		"Memory of the marks and records of jobs, which may use half of the state's memory limit.",
 		func(s transport.Status) float64 { return float64(s.JobMemory) }),

@@ -29,6 +29,7 @@ type Metrics struct {
 
 	Locks Locks // what happened to locks, by their class
 	Pools Pools
+	Jobs  Jobs
 	Disk  Disk
 
 	queued atomic.Int64
@@ -192,6 +193,7 @@ func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) {
 	m.write.Describe(descriptions)
 	m.Locks.describe(descriptions)
 	m.Pools.describe(descriptions)
+	m.Jobs.describe(descriptions)
 	m.Disk.describe(descriptions)
 }
 
@@ -209,5 +211,6 @@ func (m *Metrics) Collect(collected chan<- prometheus.Metric) {
 	m.write.Collect(collected)
 	m.Locks.collect(collected)
 	m.Pools.collect(collected)
+	m.Jobs.collect(collected)
 	m.Disk.collect(collected)
 }
