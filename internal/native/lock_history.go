@@ -86,6 +86,7 @@ func (s *Service) history(
 		past := &report.Holds[i]
 		if row, found := details[past.ID]; found {
 			row.Elements = slices.Concat(row.Elements, view.unixTimes(&past.Hold))
+			s.addOrigin(&row, viewer, inspection.Origin{Client: past.Client}, past.NodeID)
 			rows = append(rows, row)
 		} else {
 			rows = append(rows, view.pastHold(past))

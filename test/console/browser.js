@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -58,4 +59,34 @@ export async function signIn(page, name, password) {
   await page.getByLabel('User name').fill(name);
   await page.getByLabel('Password').fill(password);
   await page.getByRole('button', { name: 'Sign in' }).click();
+}
+
+/**
+ * @param {Page} page
+ * @param {string} name of a button
+ */
+export const press = (page, name) =>
+  page.getByRole('button', { name, exact: true }).first().click();
+
+/**
+ * @param {Page} page
+ * @param {string | RegExp} text
+ */
+export const warning = (page, text) =>
+  page.getByRole('list', { name: 'Warnings' }).getByText(text);
+
+/**
+ * Checks that a page fits screens of all sizes. SCREENSHOTS names a folder for pictures.
+ * @param {Page} page
+ * @param {string} name
+ */
+export async function checkLayout(page, name) {
+  for (const width of [390, 720, 1280, 1440]) {
+    await page.setViewportSize({ width, height: 1300 });
+    if (process.env.SCREENSHOTS) {
+      await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${width}.png`) });
+    }
+    assert.deepEqual(await page.locator('html, main, table, .list').evaluateAll((all) =>
+      all.filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.localName)), []);
+  }
 }

@@ -75,6 +75,36 @@ test('an ended permit is marked, and its reservation can be ended', async () => 
   assert.equal((await dev.cli('LOCK.INFO', 'gpu')).used, 1);
 });
 
+test('a holder without a session stays known after it is forced', async () => {
+  await post('export/acquire', { ttl_ms: 600_000, owner: 'exporter-2' });
+  await dev.cli('LOCK.FORCE', 'export', 'REASON', 'stuck');
+  await visit('locks/export', async (page) => {
+    const row = page.getByRole('table', { name: 'Holder' }).getByRole('row', { name: /Ended/ });
+    assert.match(await row.innerText(), /exporter-2.*127\.0\.0\.1:\d+/s);
+    assert.equal(await page.getByText('The client is unknown').count(), 0);
+  });
+});
+
+// Beyond 20 holders, the console reads the list of sessions instead of each one.
+for (const holders of [1, 21]) {
+  test(`a lock with ${holders} holders shows that an operator has ended a session`, async () => {
+    const name = `shared-by-${holders}`;
+    let session = [''];
+    for (let i = 0; i < holders; i++) {
+      session = await open(dev.cli, `reader-${i}`);
+      await dev.cli('LOCK.ACQUIRE', name, ...session, 'SHARED');
+    }
+    await visit(`locks/${name}`, async (page) => {
+      const lead = page.locator('.lead');
+      assert.doesNotMatch(await lead.innerText(), /operator/);
+      await dev.cli('SESSION.KILL', session[1], 'REASON', 'it hangs');
+      await lead.getByText(/An operator has ended (its session|the session of 1 holder)/).waitFor();
+      await page.getByRole('row', { name: `reader-${holders - 1} ` })
+        .getByText('Its session was ended: “it hangs”').waitFor();
+    });
+  });
+}
+
 test('the hold of a reserved lock stops growing', async () => {
   await dev.cli('LOCK.ACQUIRE', 'report', ...await open(dev.cli, 'cron'));
   await dev.cli('LOCK.FORCE', 'report', 'REASON', 'stuck');

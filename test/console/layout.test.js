@@ -15,7 +15,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { commands, coordd } from './coordd.js';
 import { launch, onPage, signIn } from './browser.js';
 import { dial, overrun } from './redis.js';
-import { join as joinPool, open, redissonField, seed } from './seed.js';
+import { join as joinPool, open, redissonField, seed, startRun } from './seed.js';
 import { startServers } from './servers.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -50,11 +50,15 @@ before(async () => {
   });
   const [, session, secret] = await open(cli, 'deploy-4');
   await cli('LOCK.ACQUIRE', 'deploy', 'SESSION', session, secret);
+  await (await startRun(cli, 'backup', '2027-01-07')).succeed();
+  await (await startRun(cli, 'backup', '2027-01-08')).fail();
   views = {
     overview: ['#/', /^p99 \d/],
     locks: ['#/locks', /^\d+ shown$/],
     lock: ['#/locks/payout%3A4711', '2 waiting.'],
     redisson: ['#/locks/inventory%3Asku-1', 'Held by checkout-5d8f'],
+    jobs: ['#/jobs', '1 shown'],
+    job: ['#/jobs/backup', 'Failed or lost run'],
     overruns: ['#/overruns', 'Two holders at once'],
     overrun: ['#/locks/invoice%3A7', 'Two holders at once'],
     sessions: ['#/sessions', /^\d+ shown$/],

@@ -1,12 +1,11 @@
 // A list of 100,000 locks.
 
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 
 import { startDev } from './coordd.js';
 import { launch, onPage } from './browser.js';
+import { pipeline } from './redis.js';
 
 const many = 100_000;
 
@@ -15,39 +14,13 @@ let dev;
 
 before(async () => {
   dev = await startDev();
-  await takeMany(dev.nodes[0].redis_address);
+  await pipeline(dev.nodes[0].redis_address, Array.from({ length: many }, (_, i) =>
+    `SET lock:${i} holder-${i % 97} NX PX 3600000`));
 });
 
 after(async () => {
   await dev?.stop();
 });
-
-/**
- * Takes the locks in one pipeline.
- * @param {string} address
- */
-async function takeMany(address) {
-  const [host, port] = address.split(':');
-  const socket = connect(Number(port), host);
-  let answers = 0;
-  const done = new Promise((resolve) => {
-    socket.on('data', (data) => {
-      answers += data.toString().split('+OK').length - 1;
-      if (answers >= many) {
-        resolve(undefined);
-      }
-    });
-  });
-  for (let from = 0; from < many; from += 1000) {
-    const commands = Array.from({ length: 1000 }, (_, i) =>
-      `SET lock:${from + i} holder-${(from + i) % 97} NX PX 3600000\r\n`);
-    if (!socket.write(commands.join(''))) {
-      await once(socket, 'drain');
-    }
-  }
-  await done;
-  socket.destroy();
-}
 
 test('a list of 100,000 locks draws only the rows in sight, and sorts all of them', async () => {
   const browser = await launch();

@@ -39,6 +39,19 @@ test('durations include an outage', async () => {
   await cli('LOCK.ACQUIRE', 'held', 'WAIT', '600000', 'ASYNC', ...await open(cli, 'next'));
   const slow = await cli('LOCK.ACQUIRE', 'slow', 'PX', '100');
   await cli('LOCK.ACQUIRE', 'slow', 'PX', '600000', 'WAIT', '20000');
+  await cli('POOL.CREATE', 'orders', 'PARTITIONS', '4');
+  await cli('POOL.PARK', 'orders', '0', 'REASON', 'it is corrupt');
+  for (const worker of ['died', 'sick']) {
+    const own = await open(cli, worker);
+    await cli('POOL.JOIN', 'orders', worker, ...own);
+    await cli('POOL.SYNC', 'orders', worker, ...own, 'REPORT', '1', 'STARTED',
+      ...(worker === 'died' ? ['CRASHED'] : ['UNHEALTHY', 'disk full']));
+    if (worker === 'died') {
+      await cli('SESSION.CLOSE', ...own.slice(1));
+    }
+  }
+  const brief = await cli('SESSION.OPEN', 'PX', '10000');
+  await cli('POOL.JOIN', 'orders', 'cut-off', 'SESSION', brief.session, brief.secret);
   await server.kill();
   await sleep(1000 * outageSeconds);
   await server.again();
@@ -54,6 +67,11 @@ test('durations include an outage', async () => {
       ['locks/done', cell('History', 'Held for')], ['locks/done', '.axis span:last-child'],
       ['overruns', cell('Recent overruns', 'Late by')], ['overruns', '.overrun p'],
       [`sessions/${session[1]}`, cell('Locks held', 'Held for')],
+      ['pools/orders', cell('Parked partitions', 'Parked for')],
+      ['pools/orders', '.below:has-text("disk full")'],
+      ['pools/orders', cell('Workers', 'Member for')],
+      ['pools/orders', 'tr[data-key$=" died"] [data-title="Lost"]'],
+      ['', '.warnings li:has-text("A worker died")'],
     ]) {
       await page.goto(`${server.url}#/${where}`);
       await page.reload(); // no page may depend on what another one has loaded
@@ -62,6 +80,9 @@ test('durations include an outage', async () => {
       assert.ok(unit === 'min' || unit === 's' && Number(amount) >= outageSeconds,
         `${where} ${selector}: ${text}`);
     }
+    await page.goto(`${server.url}#/pools/orders`);
+    await page.getByRole('table', { name: 'Lost workers' }).getByRole('row', { name: /cut-off/ })
+      .getByText('Outage of the cluster').waitFor();
   });
 });
 

@@ -68,3 +68,15 @@ export async function overrun(key, holder, successor) {
   await sleep(300);
   await successor.send('DELEX', key, 'IFEQ', second);
 }
+
+/**
+ * Sends inline commands without waiting for each, and returns the raw replies.
+ * @param {string} address
+ * @param {string[]} commands
+ */
+export async function pipeline(address, commands) {
+  const [host, port] = address.split(':');
+  const socket = connect(Number(port), host).setEncoding('utf8');
+  socket.write([...commands, 'QUIT', ''].join('\r\n'));
+  return (await socket.toArray()).join('');
+}

@@ -60,3 +60,20 @@ export async function join(cli, name, zone) {
   const [, session, secret] = await open(cli, name);
   await cli('POOL.JOIN', 'orders', name, 'SESSION', session, secret, 'ZONE', zone);
 }
+
+/**
+ * Starts a run of a job, and returns the ways to end it.
+ * @param {Cli} cli
+ * @param {string} name
+ * @param {string} tick
+ */
+export async function startRun(cli, name, tick, client = 'cron-1') {
+  const session = await open(cli, client);
+  const token = String((await cli('LOCK.ACQUIRE', name, ...session, 'TICK', tick)).token);
+  return {
+    succeed: () => cli('JOB.DONE', name, token, 'TICK', tick, ...session, 'CLOSE'),
+    mark: () => cli('JOB.DONE', name, token, 'TICK', tick, ...session, 'HOLD'),
+    fail: () => cli('SESSION.CLOSE', ...session.slice(1)),
+    lose: () => cli('LOCK.FORCE', name, 'REASON', 'its machine is down', 'NOW'),
+  };
+}

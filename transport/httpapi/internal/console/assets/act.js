@@ -10,11 +10,11 @@ import { say } from './notices.js';
 /**
  * @typedef {object} Act
  * @property {string} title what is about to be done, and to what
- * @property {string} [warning] why the operator is asked again
+ * @property {string} [warning] a risk, or why the operator is asked again
  * @property {Child | Child[]} [details] the clients and names that are affected
  * @property {string} text what that means for others
  * @property {string} button
- * @property {'history' | 'events'} [reason] asks for a reason, and says where it is kept
+ * @property {'history' | 'events' | 'node’s log'} [reason] asks for one, and says where it is kept
  * @property {Choice} [now] a choice of doing it at once
  * @property {Choice} [override] a choice of skipping a safety check
  * @property {(given: {reason: string, now: boolean, override: boolean}) => Promise<string | Act>}

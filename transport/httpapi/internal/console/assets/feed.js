@@ -22,6 +22,7 @@ import { repeat } from './repeat.js';
  * @property {string} reason
  * @property {string} actor
  * @property {string} why
+ * @property {number} [partition]
  */
 
 const kept = 2000;
@@ -125,7 +126,7 @@ export class Feed extends EventTarget {
   /** @param {{position: string, events: Event[]}} page */
   take(page) {
     this.after = page.position;
-    const matching = page.events.filter(({ name }) => this.matches(name));
+    const matching = page.events.filter((event) => !isStep(event) && this.matches(event.name));
     if (matching.length > 0) {
       this.events = matching.reverse().concat(this.events).slice(0, kept);
       this.dispatchEvent(new CustomEvent('change'));
@@ -133,6 +134,12 @@ export class Feed extends EventTarget {
     return page.events.length === pageSize;
   }
 }
+
+/**
+ * Whether an event only announces a pool's next version, as each step of a hand-over does.
+ * @param {Event} event
+ */
+const isStep = ({ type, reason }) => type === 'pool_changed' && reason === '';
 
 const given = ['released', 'closed', 'cancelled', 'transferred', 'deleted', 'overwritten'];
 
@@ -155,12 +162,33 @@ const types = {
 /** @type {Record<string, string>} */
 const losses = { expired: 'Expired', session_ended: 'Expired', forced: 'Force-unlocked' };
 
+/** @type {Record<string, Record<string, string>>} by type and reason */
+const poolWords = {
+  pool_changed: { created: 'Pool created', altered: 'Settings changed', deleted: 'Pool deleted' },
+  pool_partition: {
+    parked: 'Partition parked', resumed: 'Partition resumed', pinned: 'Partition pinned',
+    unpinned: 'Partition unpinned',
+  },
+  pool_worker: {
+    joined: 'Worker joined', left: 'Worker left', lost: 'Worker lost',
+    unhealthy: 'Worker unhealthy', restarts: 'Worker restarting', evicting: 'Worker being evicted',
+    evicted: 'Worker evicted', expired: 'Worker did not return', taken_over: 'Worker taken over',
+  },
+};
+
+/**
+ * The label of a pool's event, which includes its reason. It is undefined for other events.
+ * @param {Event} event
+ * @returns {string | undefined}
+ */
+export const poolWord = ({ type, reason }) => poolWords[type]?.[reason];
+
 /**
  * A short label for what happened.
  * @param {Event} event
  */
 export const eventWord = (event) => (isLoss(event) && event.type === 'ended'
-  ? losses[event.reason] ?? 'Lost' : types[event.type] ?? plain(event.type));
+  ? losses[event.reason] ?? 'Lost' : poolWord(event) ?? types[event.type] ?? plain(event.type));
 
 /**
  * The holder or waiter in an event. For a Redis collection, events contain only its type.

@@ -11,6 +11,12 @@ const size = (text) => encoder.encode(text).length;
 const escape = (character) => character.replace(/[[\]\\]/, '\\$&');
 
 /**
+ * Returns the glob pattern that matches only this name.
+ * @param {string} name
+ */
+export const literal = (name) => name.replace(/[*?[\\]/g, '\\$&');
+
+/**
  * Nodes match bytes, so a letter of two bytes needs the class of its forms twice.
  * @param {string} character
  */

@@ -3,6 +3,7 @@
 import { began, unixNow } from './clock.js';
 import { el } from './dom.js';
 import { count, plain, preciseDuration, reasonText, shortID, timeOfDay } from './format.js';
+import { outcomeOf, stateLabel, tickText } from './jobs.js';
 import { note, section, table } from './table.js';
 import { timeline } from './timeline.js';
 
@@ -35,6 +36,9 @@ export const lateBy = ({ at_unix_ms: at, holder }) =>
   preciseDuration(at - (holder.ended_unix_ms ?? at));
 
 /** @param {Hold} hold */
+const hasFailed = ({ outcome }) => outcome === 'failed' || outcome === 'lost';
+
+/** @param {Hold} hold */
 const keyOf = ({ token, waiter, value }) => `${token} ${waiter || value}`;
 
 /**
@@ -61,6 +65,7 @@ const overrunOf = (hold, overruns) => overruns.find(({ holder }) => keyOf(holder
 const barOf = (hold, overruns, end) => ({
   label: holdName(hold), token: hold.token, since: began(hold),
   until: Math.min(hold.ended_unix_ms || end, end), late: overrunOf(hold, overruns)?.at_unix_ms,
+  failure: hasFailed(hold) ? hold.outcome : undefined,
 });
 
 /**
@@ -128,12 +133,19 @@ export function historySections(report, current) {
   ];
 }
 
+/** @param {Hold} hold */
+const runCells = (hold) => (!hold.outcome ? ['–', '–']
+  : [stateLabel(outcomeOf(hold.outcome)), el('span', { class: 'long-text' }, tickText(hold))]);
+
 /**
  * @param {Hold[]} history
  * @param {Overrun[]} overruns
  */
 function historyTable(history, overruns) {
-  return table('History', ['Holder', 'Ended', 'Token', 'Held for', 'TTL', 'Reason'],
+  const hasRuns = history.some((hold) => hold.outcome);
+  return table('History',
+    ['Holder', ...(hasRuns ? ['Outcome', 'Tick'] : []), 'Ended', 'Token', 'Held for', 'TTL',
+      'Reason'],
     history.map((hold) => {
       const overrun = overrunOf(hold, overruns);
       const name = holdName(hold);
@@ -141,10 +153,11 @@ function historyTable(history, overruns) {
         .filter((text) => text && text !== name);
       return {
         key: keyOf(hold),
-        class: hold.actor || overrun ? 'bad' : '',
+        class: hold.actor || overrun || hasFailed(hold) ? 'bad' : '',
         cells: [
           el('span', { class: 'long-text' }, name,
             details.flatMap((text) => [' ', el('small', { class: 'name' }, text)])),
+          ...(hasRuns ? runCells(hold) : []),
           timeText(hold.ended_unix_ms ?? 0), hold.token,
           (hold.began_earlier ? '>\u00a0' : '') + holdTime(hold),
           hold.ttl_ms ? preciseDuration(hold.ttl_ms)

@@ -66,7 +66,7 @@ export const elapsed = (row) => seconds(unixNow() - began(row));
 export const remaining = (deadline) => (deadline ? seconds(deadline - now()) : 'never');
 
 /** @param {number} ms */
-const seconds = (ms) => (ms < 1000 ? '< 1 s' : duration(ms));
+export const seconds = (ms) => (ms < 1000 ? '<\u00a01\u00a0s' : duration(ms));
 
 /** @param {TopLock} row */
 export function heldFor(row) {

@@ -11,6 +11,7 @@ import { signInPage, userOf } from './signin.js';
 import { forgetOrders } from './table.js';
 import { verdict } from './verdict.js';
 import { events } from './views/events.js';
+import { jobs } from './views/jobs.js';
 import { locks } from './views/locks.js';
 import { nodeLink, nodes } from './views/nodes.js';
 import { overruns } from './views/overruns.js';
@@ -27,7 +28,7 @@ import { sessions } from './views/sessions.js';
  */
 
 /** @type {Record<string, (cluster: Cluster, query: URLSearchParams) => View>} */
-const views = { '': overview, locks, overruns, sessions, pools, nodes, events };
+const views = { '': overview, locks, jobs, overruns, sessions, pools, nodes, events };
 
 const cluster = new Cluster();
 /** @type {{name: string, query: string, view: View} | null} */

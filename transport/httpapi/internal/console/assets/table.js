@@ -10,6 +10,7 @@ import { el } from './dom.js';
  * @property {string} key
  * @property {string} [class]
  * @property {(Child | Child[])[]} cells
+ * @property {Child[]} [below] remarks, which get the full width of the table
  * @property {(string | number)[]} [values] what the first columns are sorted by
  */
 
@@ -43,10 +44,13 @@ export function table(label, columns, rows) {
       i < sortable ? sortButton(title, i) : title)));
   return el('table', { 'aria-label': label, class: sortable > 0 && 'sortable', 'data-key': label },
     el('thead', {}, el('tr', {}, heads)),
-    el('tbody', {}, ordered.map((row) =>
+    el('tbody', {}, ordered.flatMap((row) => [
       el('tr', { 'data-key': row.key, class: row.class }, row.cells.map((cell, i) =>
         el('td', { 'data-title': columns[i] || null, class: cell === '–' && 'none' },
-          ...(Array.isArray(cell) ? cell : [cell])))))));
+          ...(Array.isArray(cell) ? cell : [cell])))),
+      !!row.below?.length && el('tr', { class: `below ${row.class ?? ''}` },
+        el('td', { colspan: columns.length }, row.below)),
+    ])));
 }
 
 /**

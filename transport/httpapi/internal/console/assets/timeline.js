@@ -10,6 +10,7 @@ import { preciseDuration } from './format.js';
  * @property {number} since
  * @property {number} until
  * @property {number} [late] when the holder last used the lock after its expiry
+ * @property {string} [failure] the outcome of a job's run that did not succeed
  */
 
 const minWidth = 0.4; // in percent, so that a short hold stays visible
@@ -41,20 +42,26 @@ export function timeline(unordered) {
     const shared = overlaps(bar, bars);
     const text = `${bar.label} held the lock for ${preciseDuration(bar.until - bar.since)}` +
       (bar.late ? ` and was ${preciseDuration(bar.late - bar.until)} late` : '') +
+      (bar.failure ? `, and its run ${bar.failure === 'lost' ? 'was lost' : 'failed'}` : '') +
       (shared.length > 0 ? ', overlapping with another holder' : '');
     return [
       el('span', { class: 'holder' }, el('span', { title: bar.label }, bar.label),
         el('small', {}, `token ${bar.token}`)),
       svg('svg', { role: 'img', 'aria-label': text }, svg('title', {}, text),
-        rect('held', bar.since, bar.until),
+        rect(bar.failure ? 'failed' : 'held', bar.since, bar.until),
         bar.late !== undefined && rect('late', bar.until, bar.late),
         shared.map(([from, to]) => rect('overlap', from, to))),
     ];
   });
-  const legend = { held: 'Held', late: 'Expired, still working', overlap: 'Two holders at once' };
+  const legend = {
+    ...(bars.some((bar) => bar.failure) && { failed: 'Failed or lost run' }),
+    ...(bars.some((bar) => bar.late) &&
+      { late: 'Expired, still working', overlap: 'Two holders at once' }),
+  };
   return el('figure', { class: 'timeline' }, rows,
     el('div', { class: 'axis' }, ['0', preciseDuration(span / 2), preciseDuration(span)]
       .map((label) => el('span', {}, label))),
-    bars.some((bar) => bar.late) && el('figcaption', {},
-      Object.entries(legend).map(([kind, text]) => el('span', { class: kind }, text))));
+    Object.keys(legend).length > 0 && el('figcaption', {},
+      Object.entries({ held: 'Held', ...legend })
+        .map(([kind, text]) => el('span', { class: kind }, text))));
 }

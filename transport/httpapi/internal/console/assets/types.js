@@ -46,6 +46,7 @@
  * @property {string} meta
  * @property {string} mode
  * @property {string} [kept] why the lock stays reserved after this hold has ended, or empty
+ * @property {string | false} [killed] why an operator ended its session; the console adds it
  * @property {number} since_ms
  * @property {number} [since_unix_ms]
  * @property {number} deadline_ms
@@ -110,12 +111,19 @@
  * @property {number} since_ms
  * @property {number} until_ms
  * @property {number} [load]
- * @property {string} [status]
+ * @property {string} status
  * @property {number} [silent_ms]
  * @property {string} [unhealthy]
  * @property {number} [unhealthy_since_ms]
  * @property {number} [waiting_until_ms]
  * @property {number} [failing]
+ * @property {number} [since_unix_ms]
+ * @property {number} [unhealthy_since_unix_ms]
+ * @property {number} [failures] in a row
+ * @property {string} [failed_worker] the ID that had the last of them
+ * @property {boolean} [same_address]
+ * @property {boolean} [basic] whether it neither prepares nor reports load
+ * @property {boolean} [session_ended]
  */
 
 /**
@@ -139,20 +147,31 @@
  * @property {number} [failing_functions]
  * @property {number} [lost_workers]
  * @property {number} [last_lost_ms]
- * @property {number} [wait_ms]
- * @property {number} [wait_until_ms]
+ * @property {number} [last_lost_unix_ms]
+ * @property {number} [now_unix_ms]
+ * @property {number} [same_address_workers]
+ * @property {number} [basic_workers]
+ * @property {number} [warmup_ms]
+ * @property {number} [report_ms]
+ * @property {string} [balance]
  * @property {boolean} [shared_failure]
  */
 
 /** @typedef {PoolSummary & PoolLists} Pool from /v1/pools/{name} */
 
 /**
+ * @typedef {{worker: string, at_ms: number, at_unix_ms?: number, lifetime_ms: number,
+ *   partitions: number}} LostWorker
+ */
+
+/**
  * @typedef {object} PoolLists
  * @property {Worker[]} workers
- * @property {{partition: number, reason: string, actor: string, since_ms: number}[]}
- *   [parked_partitions]
+ * @property {{partition: number, reason: string, actor: string, since_ms: number,
+ *   since_unix_ms?: number}[]} [parked_partitions]
  * @property {{partition: number, deaths: number, delayed_until_ms: number}[]} [suspect_partitions]
- * @property {{worker: string, at_ms: number, lifetime_ms: number, partitions: number}[]} [lost]
+ * @property {LostWorker[]} [lost]
+ * @property {LostWorker[]} [lost_in_outages]
  * @property {{partition: number, worker: string, load: number}[]} [hottest]
  */
 
@@ -213,6 +232,34 @@
  * @property {string} [actor]
  * @property {string} [why]
  * @property {Origin} [origin]
+ * @property {string} [outcome] only for the run of a job
+ * @property {string} [tick]
+ * @property {number} [period_ms]
+ */
+
+/**
+ * @typedef {object} Run of a job
+ * @property {string} outcome
+ * @property {number} at_unix_ms its end, or its start while it is running
+ * @property {number} duration_ms
+ * @property {string} tick
+ * @property {number} period_ms
+ * @property {string} client
+ */
+
+/**
+ * @typedef {object} Job a row of /v1/jobs
+ * @property {string} name
+ * @property {string} tick
+ * @property {number} period_ms
+ * @property {number} last_success_unix_ms
+ * @property {number} marks
+ * @property {number} [reservations]
+ * @property {number} [failures] missing until the upgrade is finalized
+ * @property {Run} [last_success]
+ * @property {Run} [last_failure]
+ * @property {Run} [running]
+ * @property {{at_unix_ms: number, reason: string}} [last_skip]
  */
 
 /**

@@ -1,7 +1,7 @@
 // What happens, as it happens.
 
 import { el, show } from '../dom.js';
-import { eventHolder, eventWord, Feed, isLoss } from '../feed.js';
+import { eventHolder, eventWord, Feed, isLoss, poolWord } from '../feed.js';
 import { restoreFilters } from '../filters.js';
 import { count, plain, reasonText } from '../format.js';
 import { timeText } from '../history.js';
@@ -106,10 +106,14 @@ function subject({ type, name, session }) {
 
 /** @param {import('../feed.js').Event} event */
 function details(event) {
-  const reason = reasonText(event.reason);
+  const { type, actor, why } = event;
+  const reason = !poolWord(event) && reasonText(event.reason);
+  const resumed = event.reason === 'resumed'; // its text is the reason for parking
   return [
-    eventHolder(event), event.type === 'began' && `token ${event.token}`,
+    type === 'pool_partition' && `partition ${event.partition}`,
+    eventHolder(event), type === 'began' && `token ${event.token}`,
     reason !== eventWord(event).toLowerCase() && reason,
-    event.actor && `by ${plain(event.actor)}: “${plain(event.why)}”`,
+    actor && `by ${plain(actor)}${why && !resumed ? `: “${plain(why)}”` : ''}`,
+    why && resumed && `had been parked for “${plain(why)}”`,
   ].filter(Boolean).join(' · ');
 }

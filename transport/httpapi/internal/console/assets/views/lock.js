@@ -1,6 +1,6 @@
 // One lock: its holders, its queue and its history.
 
-import { get, path } from '../api.js';
+import { get, isForbidden, path } from '../api.js';
 import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { count, counted, databases, nameText, plain } from '../format.js';
@@ -9,7 +9,9 @@ import {
   elapsed, kindText, lockLink, originCells, originFacts, partyName, redissonFields, remaining,
   unknownOrigin,
 } from '../holders.js';
+import { jobPath } from '../jobs.js';
 import { ambiguityNote, isAmbiguous } from '../names.js';
+import { readSessions } from '../sessions.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
 import { canForce, forceUnlock, otherNames } from './force.js';
@@ -30,6 +32,7 @@ export function lock(cluster, name, into, signal) {
       get(path`locks/${name}/inspect`, {}, signal), get(path`locks/${name}/history`, {}, signal),
     ]);
     heard(info.now_unix_ms ? info : history);
+    await completeHolders(info.holders, history.history, signal);
     return { info, history };
   };
   /** @type {Lock} */
@@ -47,6 +50,24 @@ export function lock(cluster, name, into, signal) {
 }
 
 /**
+ * Adds what a lock does not report: the client of an ended hold, which only its history has, and
+ * whether an operator has ended a holder's session.
+ * @param {Party[]} holders
+ * @param {import('../types.js').Hold[]} history
+ * @param {AbortSignal} signal
+ */
+async function completeHolders(holders, history, signal) {
+  const live = holders.filter(({ kept }) => !kept);
+  // A user who may not read sessions can still see the lock.
+  const { rows } = await readSessions(live.map(({ session }) => session), signal)
+    .catch((error) => (isForbidden(error) ? { rows: [] } : Promise.reject(error)));
+  for (const holder of holders) {
+    holder.origin ??= history.find(({ waiter }) => waiter === holder.waiter)?.origin;
+    holder.killed = !holder.kept && rows.find(({ session }) => session === holder.session)?.killed;
+  }
+}
+
+/**
  * @param {Cluster} cluster
  * @param {string} name
  * @param {Lock} info
@@ -57,6 +78,8 @@ function page(cluster, name, info, history) {
     el('h2', { class: 'name' }, nameText(name)),
     el('p', { class: 'lead' }, summary(name, info)),
     ambiguityNote(name),
+    history.history.some((hold) => hold.outcome) &&
+      el('p', { 'data-key': 'job' }, el('a', { href: jobPath(name) }, 'Show its job')),
     otherNames(info),
     canForce(info) && el('p', { 'data-key': 'force' }, el('button',
       { type: 'button', class: 'danger', 'data-act': 'force', disabled: !cluster.operator },
@@ -102,7 +125,10 @@ function summary(name, info) {
   const ended = info.holders.filter(({ kept }) => kept).length;
   const reserved = ended > 0
     ? ` ${counted(ended, 'ended hold is', 'ended holds are')} still reserved.` : '';
-  return `Held by ${heldBy(info, info.holders_total - ended)}${age}.${reserved}${queue}`;
+  const killed = info.holders.filter((holder) => holder.killed).length;
+  const ending = killed === 0 ? '' : ' An operator has ended ' +
+    (info.holders_total === 1 ? 'its session.' : `the session of ${counted(killed, 'holder')}.`);
+  return `Held by ${heldBy(info, info.holders_total - ended)}${age}.${ending}${reserved}${queue}`;
 }
 
 /**
@@ -180,10 +206,12 @@ function holders(cluster, info, history) {
     table('Holders', ['Client', 'User', 'Address', 'Held for', 'Metadata', ''],
       info.holders.map((holder) => ({
         key: holder.waiter,
-        class: holder.kept ? 'warn' : '',
+        class: holder.kept || holder.killed ? 'warn' : '',
         cells: [
           [partyLink(holder), holder.kept && el('small', { class: 'ended' },
-            ` Ended, reserved for up to ${remaining(holder.deadline_ms)}`)],
+            ` Ended, reserved for up to ${remaining(holder.deadline_ms)}`),
+          holder.killed && el('small', { class: 'ended' }, ' Its session was ended: ' +
+            `“${plain(holder.killed)}”. The hold expires in ${remaining(holder.deadline_ms)}.`)],
           ...originCells(holder.origin), heldFor(holder), plain(holder.meta),
           several && cluster.operator && el('button',
             { type: 'button', 'data-act': 'force', 'data-waiter': holder.waiter },
@@ -191,7 +219,8 @@ function holders(cluster, info, history) {
         ],
       }))),
     omitted(info.holders_total - info.holders.length),
-    info.holders.some((holder) => !holder.origin) && note(unknownOrigin(info.missing_nodes)));
+    info.holders.some((holder) => !holder.origin && !holder.kept) &&
+      note(unknownOrigin(info.missing_nodes)));
 }
 
 /** @param {Party} party */

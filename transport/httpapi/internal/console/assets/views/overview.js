@@ -11,6 +11,7 @@ import { memoryUsage, warnings } from '../resources.js';
 import { note, section, table } from '../table.js';
 import { verdict } from '../verdict.js';
 import { eventTable } from './events.js';
+import { jobWarning, loadFailing } from './jobs.js';
 import { omitted, top } from './locks.js';
 import { moveList } from './moves.js';
 import { nodeTable } from './nodes.js';
@@ -39,7 +40,8 @@ export function overview(cluster) {
     const { level, title, text } = verdict(cluster);
     show(element,
       el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
-      warningList(metrics.current, overrunWarning(overruns.value), pools.current?.pools ?? []),
+      warningList(metrics.current, [jobWarning(failing.current), overrunWarning(overruns.value)],
+        pools.current?.pools ?? []),
       numbers(metrics.current, oldest.current),
       omitted(oldest.current) !== '' && note(omitted(oldest.current)),
       nodeTable(cluster, false),
@@ -59,6 +61,7 @@ export function overview(cluster) {
   const overruns = new Polled(15_000, signal, () => loadOverruns(1, signal), draw);
   /** @type {Polled<{pools: PoolSummary[]}>} */
   const pools = new Polled(5000, signal, () => get('v1/pools', {}, signal), draw);
+  const failing = new Polled(5000, signal, () => loadFailing(cluster, signal), draw);
   const feed = new Feed({ lost: true }, signal);
   cluster.addEventListener('change', draw, { signal });
   feed.addEventListener('change', draw, { signal });
@@ -74,21 +77,19 @@ export function overview(cluster) {
 
 /**
  * @param {Metrics | undefined} metrics
- * @param {HTMLElement | undefined} overrun
+ * @param {(HTMLElement | undefined)[]} first
  * @param {PoolSummary[]} pools
  */
-function warningList(metrics, overrun, pools) {
+function warningList(metrics, first, pools) {
   const all = warnings(metrics?.nodes ?? []);
   const items = all.slice(0, rowsShown).map(({ level, text }) =>
     el('li', { class: level }, text, ' ', el('a', { href: '#/nodes' }, 'Details')));
-  if (overrun) {
-    items.unshift(overrun);
-  }
   if (all.length > rowsShown) {
     items.push(el('li', { class: 'warn' }, `${count(all.length - rowsShown)} more warnings. `,
       el('a', { href: '#/nodes' }, 'Details')));
   }
-  return el('ul', { class: 'warnings', 'aria-label': 'Warnings' }, items, poolWarnings(pools));
+  return el('ul', { class: 'warnings', 'aria-label': 'Warnings' },
+    first, items, poolWarnings(pools));
 }
 
 /**

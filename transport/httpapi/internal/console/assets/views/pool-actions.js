@@ -5,6 +5,9 @@ import { perform } from '../act.js';
 import { el } from '../dom.js';
 import { counted, shortName } from '../format.js';
 import { ambiguityNote } from '../names.js';
+import { isReady } from './pool-workers.js';
+
+/** @typedef {import('../types.js').Worker} Worker */
 
 /**
  * Returns the button that parks or resumes a partition, if the user may do that.
@@ -51,17 +54,35 @@ export const resume = (name, { partition }) => perform({
   },
 });
 
-const handsOver =
-  'The worker drains its partitions, hands them over to the others, and leaves the pool.';
+/**
+ * Says what happens to the partitions of a worker that is drained or evicted.
+ * @param {string} id of the worker
+ * @param {Worker[]} workers of the pool
+ * @param {boolean} [offline]
+ */
+function describeDeparture(id, workers, offline = false) {
+  if (!workers.some((other) => other.worker !== id && isReady(other))) {
+    return {
+      warning: 'No other worker is ready to take over. Until one is, partitions may be unserved.',
+      text: offline ? 'The worker is offline, and loses its place in the pool.'
+        : 'The worker drains its partitions, and leaves the pool.',
+    };
+  }
+  return {
+    text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
+      : 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
+  };
+}
 
 /**
  * @param {string} name of the pool
  * @param {DOMStringMap} data of the button
+ * @param {Worker[]} workers of the pool
  */
-export const drain = (name, { worker = '', epoch }) => perform({
+export const drain = (name, { worker = '', epoch }, workers) => perform({
   title: `Drain ${shortName(worker)} of ${shortName(name)}?`,
   details: ambiguityNote(name),
-  text: handsOver,
+  ...describeDeparture(worker, workers),
   reason: 'events',
   button: 'Drain worker',
   run: async ({ reason }) => {
@@ -73,14 +94,14 @@ export const drain = (name, { worker = '', epoch }) => perform({
 /**
  * @param {string} name of the pool
  * @param {DOMStringMap} data of the button
+ * @param {Worker[]} workers of the pool
  */
-export function evict(name, { worker = '', epoch, state }) {
+export function evict(name, { worker = '', epoch, state }, workers) {
   const offline = state === 'reserved';
   return perform({
     title: `Evict ${shortName(worker)} from ${shortName(name)}?`,
     details: ambiguityNote(name),
-    text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
-      : handsOver,
+    ...describeDeparture(worker, workers, offline),
     reason: 'events',
     now: offline ? undefined : {
       label: 'Do not wait for the worker to drain.',

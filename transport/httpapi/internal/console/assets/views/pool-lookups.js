@@ -9,6 +9,7 @@ import { partitionButton } from './pool-actions.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {{partition: number, owner: string, token: string, state: string}} Partition */
+/** @typedef {(worker: string) => {status: string, faults: string[]} | undefined} FaultsOf */
 
 /** A copy of a pool's table, which is updated with the changes since its version. */
 export class Owners {
@@ -88,15 +89,21 @@ function lookupForm(input, button, submit) {
 
 /**
  * @param {Cluster} cluster
+ * @param {FaultsOf} faultsOf
  * @param {Partition & {parked?: boolean, address?: string, target?: string}} found
  */
-function ownership(cluster, { partition, owner, token, state, parked = false, ...more }) {
+function ownership(cluster, faultsOf, found) {
+  const { partition, owner, token, state, parked = false, ...more } = found;
+  const { status = '', faults = [] } = faultsOf(owner) ?? {};
   const target = !parked && more.target !== owner && plain(more.target ?? '');
   return [
     facts([['Partition', String(partition)], ['Owner', plain(owner || 'None')],
       ['Address', plain(more.address ?? '')], [owner ? 'Fencing token' : 'Last token', token],
       [owner ? 'Moving to' : 'Waiting for', target],
-      ['State', parked ? 'Parked' : !owner ? 'Unserved' : state === 'draining' && 'Handing over']]),
+      ['State', parked ? 'Parked' : !owner ? 'Unserved' : state === 'draining' && 'Handing over'],
+      ['State of the owner', status]]),
+    faults.length > 0 && el('p', { class: 'failure' },
+      `Requests to ${plain(owner)} may fail. ${faults.join(' ')}`),
     el('div', {}, partitionButton(cluster, partition, parked)),
   ];
 }
@@ -104,9 +111,10 @@ function ownership(cluster, { partition, owner, token, state, parked = false, ..
 /**
  * @param {Cluster} cluster
  * @param {string} name of the pool
+ * @param {FaultsOf} faultsOf
  * @param {AbortSignal} pageSignal
  */
-export function keyLookup(cluster, name, pageSignal) {
+export function keyLookup(cluster, name, faultsOf, pageSignal) {
   const { element, follow } = liveResult(pageSignal);
   const input = el('input', {
     required: true, placeholder: 'Key', 'aria-label': 'Key', autocomplete: 'off',
@@ -114,9 +122,10 @@ export function keyLookup(cluster, name, pageSignal) {
   });
   const form = lookupForm(input, 'Look up', (key) =>
     follow((signal) => get(path`pools/${name}/explain`, { key }, signal), (found) => {
-      // The explanation calls the planned owner "owner", which would contradict the facts.
-      const lines = found.target === found.owner ? String(found.text).trim().split('\n') : [];
-      return [...ownership(cluster, found),
+      // The explanation calls the planned owner "owner", and does not know its faults.
+      const agrees = found.target === found.owner && !faultsOf(found.owner)?.faults.length;
+      const lines = agrees ? String(found.text).trim().split('\n') : [];
+      return [...ownership(cluster, faultsOf, found),
         ...lines.map((line) => note(sentence(plain(line.trim()))))];
     }));
   return section('h3', 'Find the owner of a key', form, element);
@@ -126,9 +135,10 @@ export function keyLookup(cluster, name, pageSignal) {
  * Returns the section that shows one partition, or those of one worker.
  * @param {Cluster} cluster
  * @param {Owners} owners
+ * @param {FaultsOf} faultsOf
  * @param {AbortSignal} pageSignal
  */
-export function partitionLookup(cluster, owners, pageSignal) {
+export function partitionLookup(cluster, owners, faultsOf, pageSignal) {
   const { element, follow } = liveResult(pageSignal);
   const refresh = (/** @type {AbortSignal} */ signal) => owners.refresh(signal);
   const input = el('input', {
@@ -141,7 +151,7 @@ export function partitionLookup(cluster, owners, pageSignal) {
       return [el('p', { class: 'failure' }, `The partitions are 0 to ${owners.partitions - 1}.`)];
     }
     const row = owners.rows.get(partition) ?? { partition, owner: '', token: '', state: 'free' };
-    return ownership(cluster, { ...row, parked: owners.parked.includes(partition) });
+    return ownership(cluster, faultsOf, { ...row, parked: owners.parked.includes(partition) });
   }));
   const whole = section('h3', 'Partitions', form, element);
   /** @param {string} worker */

@@ -4,6 +4,7 @@ import { el } from '../dom.js';
 import { count, counted, duration, plain, shortName } from '../format.js';
 import { note, section, table } from '../table.js';
 import { partitionButton } from './pool-actions.js';
+import { ageMs, ignoredSettings, since } from './pool-workers.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Pool} Pool */
@@ -20,6 +21,7 @@ const poolsListed = 5;
  * @returns {Problem[]}
  */
 export function problems(pool) {
+  const ignored = ignoredSettings(pool);
   /** @type {[Problem['level'], number | undefined, string, string][]} */
   const counts = [
     ['bad', pool.unserved, 'partition is unserved', 'partitions are unserved'],
@@ -30,22 +32,19 @@ export function problems(pool) {
     ['warn', pool.silent_workers, 'worker is silent', 'workers are silent'],
     ['warn', pool.unhealthy_workers, 'worker is unhealthy', 'workers are unhealthy'],
     ['warn', pool.waiting_workers, 'worker waits for a share', 'workers wait for a share'],
+    ['warn', pool.same_address_workers, 'worker shares an address', 'workers share addresses'],
+    ['warn', ignored ? pool.basic_workers : 0, `worker cannot ${ignored}`,
+      `workers cannot ${ignored}`],
     ['warn', pool.parked, 'partition is parked', 'partitions are parked'],
   ];
   const all = counts.flatMap(([level, n, one, many]) =>
     (n ? [{ level, text: `${counted(n, one, many)}.` }] : []));
-  if (pool.last_lost_ms && pool.now_ms - pool.last_lost_ms < recentLoss) {
-    all.push({ level: 'warn', text: `A worker died ${since(pool, pool.last_lost_ms)} ago.` });
+  const { last_lost_ms: lost, last_lost_unix_ms: lostUnix } = pool;
+  if (lost && ageMs(pool, lost, lostUnix) < recentLoss) {
+    all.push({ level: 'warn', text: `A worker died ${since(pool, lost, lostUnix)} ago.` });
   }
   return all;
 }
-
-/**
- * @param {PoolSummary} pool
- * @param {number} instant on the cluster's clock
- */
-export const since = (pool, instant) =>
-  (pool.now_ms - instant < 1000 ? '< 1 s' : duration(pool.now_ms - instant));
 
 /**
  * Returns the overview's warnings, one for each pool with a problem.
@@ -79,13 +78,6 @@ export function problemList(info) {
       level: 'warn', text: 'So many workers are unhealthy that all keep their partitions.',
     });
   }
-  if (info.wait_ms && info.wait_until_ms && info.wait_until_ms > info.now_ms) {
-    all.push({
-      level: 'warn',
-      text: `After an early failure, new workers must run for ${duration(info.wait_ms)}. ` +
-        `This rule ends in ${duration(info.wait_until_ms - info.now_ms)}.`,
-    });
-  }
   return el('ul', { class: 'warnings', 'aria-label': 'Warnings' },
     [...Map.groupBy(all, ({ level }) => level)].map(([level, found]) =>
       el('li', { class: level }, found.map(({ text }) => text).join(' '))));
@@ -97,12 +89,13 @@ export function problemList(info) {
  */
 export function suspectPartitions(cluster, info) {
   const title = 'Suspect partitions';
+  const parked = new Set(info.parked_partitions?.map((one) => one.partition));
   const rows = (info.suspect_partitions ?? []).map((suspect) => {
     const { partition, deaths, delayed_until_ms: end } = suspect;
     return {
       key: String(partition),
       cells: [partition, count(deaths), end ? duration(end - info.now_ms) : '–',
-        partitionButton(cluster, partition, false)],
+        partitionButton(cluster, partition, parked.has(partition))],
     };
   });
   return rows.length > 0 && section('h3', title,
@@ -119,7 +112,7 @@ export function parkedPartitions(cluster, info) {
   const rows = (info.parked_partitions ?? []).map((one) => ({
     key: String(one.partition),
     cells: [one.partition, el('span', { class: 'long-text' }, plain(one.reason)),
-      plain(one.actor || '–'), since(info, one.since_ms),
+      plain(one.actor || '–'), since(info, one.since_ms, one.since_unix_ms),
       partitionButton(cluster, one.partition, true)],
   }));
   return rows.length > 0 &&
@@ -129,13 +122,15 @@ export function parkedPartitions(cluster, info) {
 /** @param {Pool} info */
 export function lostWorkers(info) {
   const title = 'Lost workers';
-  const rows = (info.lost ?? []).map((one) => ({
+  const { lost = [], lost_in_outages: inOutages = [], lost_workers: deaths = 0 } = info;
+  const rows = [...lost, ...inOutages].sort((a, b) => b.at_ms - a.at_ms).map((one) => ({
     key: `${one.at_ms} ${one.worker}`,
-    cells: [plain(one.worker), `${since(info, one.at_ms)} ago`, duration(one.lifetime_ms),
+    cells: [el('span', { class: 'long-text' }, plain(one.worker)),
+      `${since(info, one.at_ms, one.at_unix_ms)} ago`,
+      inOutages.includes(one) ? 'Outage of the cluster' : 'Death', duration(one.lifetime_ms),
       count(one.partitions)],
   }));
   return rows.length > 0 && section('h3', title,
-    note(`${counted(info.lost_workers ?? 0, 'worker has', 'workers have')} died since the pool ` +
-      'was created.'),
-    table(title, ['Worker', 'Died', 'Ran for', 'Partitions'], rows));
+    deaths > 0 && note(`${counted(deaths, 'death')} since the pool was created.`),
+    table(title, ['Worker', 'Lost', 'Cause', 'Ran for', 'Partitions'], rows));
 }

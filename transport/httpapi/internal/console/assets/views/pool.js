@@ -6,15 +6,14 @@ import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { matcher } from '../filters.js';
 import { count, counted, duration, percent, plain, rate } from '../format.js';
-import { elapsed, remaining } from '../holders.js';
+import { elapsed } from '../holders.js';
 import { ambiguityNote } from '../names.js';
 import { note, section, table } from '../table.js';
 import { watched } from '../watched.js';
 import { drain, evict, park, resume } from './pool-actions.js';
 import { keyLookup, Owners, partitionLookup } from './pool-lookups.js';
-import {
-  lostWorkers, parkedPartitions, problemList, since, suspectPartitions,
-} from './pool-problems.js';
+import { lostWorkers, parkedPartitions, problemList, suspectPartitions } from './pool-problems.js';
+import { asksForLoad, faults, isReady, remarks, statusText } from './pool-workers.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Pool} Pool */
@@ -32,8 +31,15 @@ const partitionsListed = 12;
 export function pool(cluster, name, into, signal) {
   const body = el('div', { class: 'stack' });
   const owners = new Owners(name);
-  const partitions = partitionLookup(cluster, owners, signal);
-  const lookups = el('div', { class: 'stack' }, keyLookup(cluster, name, signal),
+  /** @type {Pool | undefined} */
+  let shown;
+  /** @param {string} id */
+  const faultsOf = (id) => {
+    const worker = shown?.workers.find((one) => one.worker === id);
+    return shown && worker && { status: statusText(worker), faults: faults(worker, shown) };
+  };
+  const partitions = partitionLookup(cluster, owners, faultsOf, signal);
+  const lookups = el('div', { class: 'stack' }, keyLookup(cluster, name, faultsOf, signal),
     partitions.element);
   into.append(ambiguityNote(name), body, lookups);
   /** @returns {Promise<{info?: Pool}>} without info if the pool does not exist */
@@ -56,6 +62,7 @@ export function pool(cluster, name, into, signal) {
   let filter = '';
   const seen = watched(body, signal, load, ({ info }) => {
     const title = el('h2', { class: 'name' }, plain(name));
+    shown = info;
     lookups.hidden = !info;
     if (!info) {
       return [el('div', {}, title, el('p', {}, 'This pool was deleted, or has never existed.'))];
@@ -76,9 +83,9 @@ export function pool(cluster, name, into, signal) {
     filter = /** @type {HTMLInputElement} */ (event.target).value.trim();
     seen.draw();
   });
-  /** @param {(name: string, data: DOMStringMap) => Promise<void>} action */
+  /** @param {(name: string, data: DOMStringMap, workers: Worker[]) => Promise<void>} action */
   const act = (action) => async (/** @type {DOMStringMap} */ data) => {
-    await action(name, data);
+    await action(name, data, shown?.workers ?? []);
     seen.again();
   };
   onAct(into, {
@@ -90,9 +97,16 @@ export function pool(cluster, name, into, signal) {
 /** @param {Pool} info */
 function summary(info) {
   const moves = info.draining + info.waiting;
+  const owners = info.workers.filter(({ owned }) => owned > 0);
+  const idle = info.workers.length - owners.length;
+  const unserved = owners.filter((one) => one.silent_ms || one.unhealthy)
+    .reduce((sum, { owned }) => sum + owned, 0);
   return [
-    `${counted(info.workers_total, 'worker')} ${info.workers_total === 1 ? 'owns' : 'own'} ` +
-      `${count(info.owned)} of ${count(info.partitions)} partitions. `,
+    `${counted(owners.length, 'worker owns', 'workers own')} ` +
+      `${count(info.owned)} of ${count(info.partitions)} partitions`,
+    idle > 0 && `, and ${counted(idle, 'worker owns', 'workers own')} none`, '. ',
+    unserved > 0 &&
+      `${counted(unserved, 'partition has', 'partitions have')} a silent or unhealthy owner. `,
     moves > 0 ? `${counted(moves, 'partition is', 'partitions are')} moving.`
       : info.free === 0 && 'No partitions are moving.',
     info.overdue > 0 && el('strong', { class: 'state bad' },
@@ -107,23 +121,28 @@ function summary(info) {
  * @param {string} filter
  */
 function workers(cluster, info, filter) {
-  const loads = info.workers.some((worker) => worker.load !== undefined);
+  const loads = asksForLoad(info) || info.workers.some((worker) => worker.load);
   const scale = Math.max(1, ...info.workers.map(({ owned, target }) => Math.max(owned, target)));
   const matches = matcher(filter);
   const rows = info.workers.filter(({ worker, zone, address }) =>
-    [worker, zone, address].some(matches)).map((worker) => ({
-    key: worker.worker,
-    class: worker.status === 'active' && !worker.failing ? '' : 'warn',
-    values: [worker.worker, worker.zone, worker.owned, worker.target,
-      ...(loads ? [worker.load ?? 0] : []), worker.status, -worker.since_ms],
-    cells: [
-      [el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
-        worker.address && el('small', {}, ` ${plain(worker.address)}`)],
-      plain(worker.zone || '–'), share(worker, info.partitions, scale), count(worker.target),
-      ...(loads ? [worker.load === undefined ? '–' : rate(worker.load)] : []),
-      stateOf(worker, info), elapsed(worker), buttons(cluster, worker),
-    ],
-  }));
+    [worker, zone, address].some(matches)).map((worker) => {
+    const below = remarks(worker, info).map((text) => el('small', {}, text));
+    const name = plain(worker.worker);
+    return {
+      key: worker.worker,
+      class: isReady(worker) && below.length === 0 ? '' : 'warn',
+      values: [worker.worker, worker.zone, worker.owned, worker.target,
+        ...(loads ? [worker.load ?? 0] : []), statusText(worker), -worker.since_ms],
+      cells: [
+        [worker.session ? el('a', { href: `#/sessions/${worker.session}` }, name) : name,
+          worker.address && el('small', {}, ` ${plain(worker.address)}`)],
+        plain(worker.zone || '–'), share(worker, info.partitions, scale), count(worker.target),
+        ...(loads ? [worker.load === undefined || worker.basic ? '–' : rate(worker.load)] : []),
+        statusText(worker), elapsed(worker), buttons(cluster, worker),
+      ],
+      below,
+    };
+  });
   const label = 'Filter by worker, zone or address';
   return el('section', { class: 'workers' },
     el('div', { class: 'title' }, el('h3', {}, 'Workers'),
@@ -133,8 +152,7 @@ function workers(cluster, info, filter) {
       rows),
     rows.length > 0 && el('p', { class: 'legend' }, el('span', { class: 'key owned' }, 'Owned'),
       el('span', { class: 'key warn' }, 'Handing over'),
-      el('span', { class: 'key target' }, 'Target'),
-      el('span', {}, '“Member for” omits outages of the cluster.')));
+      el('span', { class: 'key target' }, 'Target')));
 }
 
 /**
@@ -167,31 +185,6 @@ function buttons(cluster, { worker, epoch, state }) {
     button('partitions', 'Partitions', 'Partitions of'),
     cluster.operator && state === 'active' && button('drain', 'Drain…', 'Drain'),
     cluster.operator && button('evict', 'Evict…', 'Evict'));
-}
-
-/** @type {Record<string, string>} */
-const statusNames = {
-  reserved: 'Offline', silent: 'Silent', leaving: 'Leaving', unhealthy: 'Unhealthy',
-  starting: 'Starting', waiting: 'Waiting', active: 'Active',
-};
-
-/**
- * @param {Worker} worker
- * @param {Pool} info
- */
-function stateOf(worker, info) {
-  const { status } = worker;
-  const reasons = [
-    status === 'reserved' && `Its share is kept for ${remaining(worker.until_ms)}.`,
-    worker.silent_ms && `No renewal for ${duration(worker.silent_ms)}.`,
-    worker.unhealthy && 'Its check has failed for ' +
-      `${since(info, worker.unhealthy_since_ms ?? 0)}: ${plain(worker.unhealthy)}`,
-    status === 'waiting' &&
-      `It gets a share in ${remaining(worker.waiting_until_ms ?? 0)}, after an early failure.`,
-    worker.failing && `${counted(worker.failing, 'function keeps', 'functions keep')} failing.`,
-  ];
-  return [statusNames[status] ?? plain(status), ...reasons.filter(Boolean).map((text) =>
-    el('small', { class: 'worker-reason' }, ` ${text}`))];
 }
 
 /**

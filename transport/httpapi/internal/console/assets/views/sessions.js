@@ -1,19 +1,16 @@
 // The sessions of clients, sorted and filtered in the browser.
 
-import { get } from '../api.js';
-import { heard } from '../clock.js';
 import { el } from '../dom.js';
 import { matcher, pattern } from '../filters.js';
-import { count, duration } from '../format.js';
+import { count, duration, plain } from '../format.js';
 import { originCells, remaining } from '../holders.js';
+import { listSessions, readSessions } from '../sessions.js';
 import { split } from '../split.js';
 import { compare } from '../table.js';
 import { memberships, session } from './session.js';
 
-/** @typedef {import('../types.js').Session & {partitions?: number}} Row */
+/** @typedef {import('../types.js').Session & {partitions?: number, workers?: string}} Row */
 
-const pageSize = 1000;
-const maxPages = 5;
 const maxPatternBytes = 256; // the limit of SESSION.LIST
 
 /** @param {Row} row */
@@ -22,6 +19,7 @@ const nameOf = (row) => row.client || row.origin?.name || `Session ${row.session
 /** @type {{title: string, value: (row: Row) => string | number, descending?: boolean}[]} */
 const columns = [
   { title: 'Client', value: nameOf },
+  { title: 'Worker', value: (row) => row.workers ?? '' },
   { title: 'Session', value: (row) => row.session },
   { title: 'User', value: (row) => row.origin?.user ?? '' },
   { title: 'Address', value: (row) => row.origin?.address ?? '' },
@@ -37,7 +35,7 @@ export function sessions(cluster) {
   const view = split({
     title: 'Sessions',
     home: '#/sessions',
-    search: 'Filter by client, user or address',
+    search: 'Filter by client, worker, user or address',
     detail: (id, into, signal) => session(cluster, id, into, signal),
     load,
     list: {
@@ -46,15 +44,16 @@ export function sessions(cluster) {
       columns: columns.map((column) => ({ ...column, sortable: true })),
       order: { column: 0, descending: false },
       href: (row) => `#/sessions/${row.session}`,
-      cells: (row) => [nameOf(row), row.session, ...originCells(row.origin),
-        count(row.holds_total), row.waits_total > 0 ? count(row.waits_total) : '',
+      cells: (row) => [nameOf(row), plain(row.workers ?? ''), row.session,
+        ...originCells(row.origin), count(row.holds_total),
+        row.waits_total > 0 ? count(row.waits_total) : '',
         row.partitions === undefined ? '' : count(row.partitions),
         row.killed ? el('strong', { class: 'state bad', title: 'An operator has ended it' },
           'Ending') : remaining(row.deadline_ms),
         duration(row.ttl_ms)],
       empty: 'No sessions found.',
       sum: (loaded, total) => `${count(loaded)} shown` +
-        (total > loaded ? '. There are more; filter by client name to find them.' : ''),
+        (total > loaded ? '. There are more; filter by client or worker to find them.' : ''),
     },
   });
   return { ...view, title: 'Sessions' };
@@ -68,38 +67,30 @@ export function sessions(cluster) {
  * @returns {Promise<import('../pages.js').Page<Row>>}
  */
 async function load(search, order, cursor, signal) {
-  let { rows, complete } = await read({}, signal);
+  const matches = matcher(search);
+  const members = await memberships(signal);
+  let { rows, complete } = await listSessions({}, signal);
   if (search !== '' && !complete) {
     // For the node, ? is one byte, and a character may have more.
     const match = pattern(search.replaceAll('?', '?*'), maxPatternBytes);
-    ({ rows, complete } = await read({ match }, signal));
+    const named = await listSessions({ match }, signal);
+    // The node matches only the names of clients.
+    const ofWorkers = await readSessions(
+      members.filter(({ worker }) => matches(worker)).map((one) => one.session), signal);
+    rows = [...new Map([...named.rows, ...ofWorkers.rows].map((row) => [row.session, row]))
+      .values()];
+    complete = named.complete && ofWorkers.complete;
   }
-  const matches = matcher(search);
-  rows = rows.filter((row) =>
-    columns.slice(0, 4).some(({ value }) => matches(String(value(row)))));
-  const workers = Map.groupBy(await memberships(signal), (worker) => worker.session);
-  for (const row of rows) {
-    row.partitions = workers.get(row.session)?.reduce((sum, { owned }) => sum + owned, 0);
-  }
-  const { value } = columns[order.column];
-  rows.sort((a, b) => (order.descending ? -1 : 1) * compare(value(a), value(b)));
-  return { cursor, rows, next: '', total: complete ? rows.length : Infinity };
-}
-
-/**
- * @param {{match?: string}} filter
- * @param {AbortSignal} signal
- */
-async function read(filter, signal) {
+  const bySession = Map.groupBy(members, (worker) => worker.session);
   /** @type {Row[]} */
-  const rows = [];
-  let cursor = '';
-  for (let i = 0; i === 0 || cursor !== '' && i < maxPages; i++) {
-    const page = await get('v1/sessions',
-      { ...filter, count: pageSize, cursor, origins: true }, signal);
-    heard(page);
-    rows.push(...page.sessions);
-    ({ cursor } = page);
-  }
-  return { rows, complete: cursor === '' };
+  const found = rows.map((row) => {
+    const own = bySession.get(row.session);
+    return {
+      ...row, partitions: own?.reduce((sum, { owned }) => sum + owned, 0),
+      workers: [...new Set(own?.map(({ worker }) => worker))].join(', '),
+    };
+  }).filter((row) => columns.slice(0, 5).some(({ value }) => matches(String(value(row)))));
+  const { value } = columns[order.column];
+  found.sort((a, b) => (order.descending ? -1 : 1) * compare(value(a), value(b)));
+  return { cursor, rows: found, next: '', total: complete ? found.length : Infinity };
 }
