@@ -20,6 +20,7 @@ class Checks:
         self._caller, self._worker = caller, worker
         self._current: _Checker | None = None
         self._abandoned: list[_Checker] = []
+        self._resume_at = -math.inf
 
     def supervise(self) -> float:
         """Returns the seconds after which it must be called again."""
@@ -29,7 +30,11 @@ class Checks:
         if self._current and now >= self._current.deadline:
             self._abandoned.append(self._current)
             self.stop()
-            worker.set_health(NO_RESULT, now)
+            # Without a pause, the next result could replace this one before it is reported.
+            self._resume_at = now + _CHECK_SECONDS
+            worker.set_health(NO_RESULT, self._resume_at)
+        if now < self._resume_at:
+            return self._resume_at - now
         self._abandoned = [checker for checker in self._abandoned if checker.is_calling]
         if len(self._abandoned) >= _MAX_ABANDONED:
             worker.set_health(NO_RESULT, math.inf)
