@@ -163,7 +163,9 @@ def test_work_that_outlasts_its_loss_ends_run(suspend: Suspend) -> None:
             call.result(20)
         with pytest.raises(ValueError):
             pool.run(id="w")
+        assert not pool.leave()
         may_return.set()
+        eventually(pool.leave)
 
 
 def test_health_is_reported_once(node: FakeNode) -> None:

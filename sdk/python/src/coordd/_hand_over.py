@@ -15,11 +15,11 @@ class HandOver:
         self.late: list[Worker] = []  # for which the time has run out
 
     def is_complete(self) -> bool:
-        return all(worker.has_ended() for worker in self._workers)
+        return all(worker.has_ended() and not worker.is_stuck() for worker in self._workers)
 
     def is_over(self) -> bool:
         """Reports whether the caller must stop waiting."""
-        if not self.can_wait or self.is_complete():
+        if not self.can_wait or all(worker.has_ended() for worker in self._workers):
             return True
         if _time.now() < self._until:
             return False

@@ -138,6 +138,10 @@ class Worker(Call, Owner):
         """Reports whether run must return."""
         return self._state is State.ENDED or self._is_stuck or self.engine.is_inherited()
 
+    def is_stuck(self) -> bool:
+        """Reports whether run has given up on work that is still running."""
+        return self._is_stuck and self._state is not State.ENDED
+
     def delays_exit(self) -> bool:
         return self.is_leaving() and not (self.has_ended() or self.has_timed_out)
 
