@@ -35,6 +35,8 @@ var behaviours = []struct {
 	{"max-hold", maxHoldFreesTheLock},
 	{"done", doneHidesOnlyTheLossAtTheEnd},
 	{"once", onceMarksOnlyFinishedWork},
+	{"once-done", doneMarksAtOnce},
+	{"once-done-fails", failureAfterDoneIsNotRepeated},
 	{"once-waits", onceWaits},
 	{"once-lost", onceAfterALoss},
 	{"once-keep", onceForgetsATickAfterKeep},

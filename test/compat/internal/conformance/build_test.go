@@ -23,6 +23,8 @@ type program struct {
 	env     []string
 	// signals means that the block is told of a loss, and threadPerHold that it needs a thread.
 	signals, threadPerHold bool
+	// cancelsChecks means that the package ends a health check that it abandons.
+	cancelsChecks bool
 	// shared serves the cases that need no process of their own.
 	shared *worker
 }
@@ -48,12 +50,12 @@ func buildPrograms(ctx context.Context, names []string) (programs []*program, er
 			p.threadPerHold = true
 			p.command, p.env = b.python("threads_worker.py")
 		case "asyncio":
-			p.signals = true
+			p.signals, p.cancelsChecks = true, true
 			p.command, p.env = b.python("asyncio_worker.py")
 		case "node":
 			p.signals, p.command = true, b.node()
 		case "java":
-			p.threadPerHold, p.command = true, b.java()
+			p.threadPerHold, p.cancelsChecks, p.command = true, true, b.java()
 		default:
 			b.err = fmt.Errorf("there is no such interface; choose from %s", allInterfaces)
 		}

@@ -10,8 +10,9 @@
 // The folder workers has a program for each interface. It reads commands from its standard input,
 // and writes events to its standard output. Each line is a URL query, such as "op=leave&id=7". An
 // event has the id of its command, its name in "event", and its Unix time in "at_us". An outcome is
-// in "kind": ok, busy, lost, unavailable, misconfigured, closed, argument, cancelled, work or
-// other. A list has one element in each line of its value.
+// in "kind": ok, busy, lost, unavailable, misconfigured, closed, argument, cancelled, work,
+// base (any further error of the package) or other. A list has one element in each line of its
+// value. "context" is the id of the hold or the run in whose context the event was written.
 //
 //   - locker makes a Locker from the other fields, and answers "made". With "fake", it makes the
 //     package's fake. With "hook", the Locker reports each event as "hook", with kind, names, ms
@@ -54,11 +55,24 @@
 //     1 in "lost", sleeps for stop_ms, and reports "stopped". Both have partition and token.
 //   - With "watch", the function instead calls check every millisecond until that fails. Its
 //     "stopped" has checked_us, the start of the last successful check.
-//   - With "health", run has a health check, whose first state is that value: ok, fail or hang.
-//     pool_health sets the state "is" for the pool_run whose id is "run", and answers "health_set".
-//     A check that hangs does so until the state changes.
-//   - pool_serve calls serve for "key", and is like hold. "entered" has partition and token. A
-//     "left" with not_owner has worker and address.
+//   - With "busy", the function instead works in steps of a millisecond until it must move.
+//   - With "load", run has a load. It reports "loading", sleeps for load_ms, fails in its first
+//     load_fail_times calls, reports "loaded", and returns "state-" followed by the token.
+//   - With "save", run has a save. It reports "saving", sleeps for save_ms, reports "saved" with 0
+//     or 1 in "lost", and fails with save_fails. All events of a partition have its "state".
+//   - With "health", run has a health check, whose first state is that value. It returns true for
+//     ok and false for fail, and waits for another state with hang. With hang-once, one call never
+//     returns, and the state becomes ok. Any other state, except call, is the text of its error.
+//   - pool_health sets the state "is", if that is given, for the pool_run whose id is "run". It
+//     answers "health", with the number of "calls", how many of them have "hung", and the last
+//     one's context.
+//   - pool_serve calls serve for "key", and is like hold. "entered" has partition, token and state.
+//     A "left" with not_owner has worker and address.
+//   - pool_leave calls leave with timeout_ms, and answers "pool_left" with 0 or 1 in has_left.
+//   - pool_started answers "readiness", with 0 or 1 in "started".
+//   - With "calls", which is leave or close, the code named by "inside" makes that call and reports
+//     "called". It is function, load, save or health for pool_run, and block for pool_serve. The
+//     health check makes its call once its state is call, which then becomes ok.
 //   - pool_owner calls owner for "key", with wait_ms. With "newer", it asks for a route that is
 //     newer than the Locker's last one for the key. It answers "route", with kind, partition,
 //     worker, address and token.

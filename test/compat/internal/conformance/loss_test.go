@@ -288,3 +288,25 @@ func TestRenewalKeepsTrying(t *testing.T) {
 		h.leave(ok)
 	})
 }
+
+// Java can copy no context of a caller.
+func TestHookHasTheContextOfItsCaller(t *testing.T) {
+	each(t, func(r *run) {
+		l := r.lockerWith(r.settings().with("hook", 1))
+		expect := func(kind, problem string, h *hold) {
+			r.Helper()
+			if got := l.reports(kind, problem, r.name).Get("context"); got != h.id {
+				r.Errorf("the hook has the context %q for %s, want %q", got, kind, h.id)
+			}
+		}
+		first := l.lock(r.name)
+		expect("granted", "", first)
+		first.leave(ok)
+		expect("released", "", first)
+		second := l.lock(r.name, losable)
+		expect("granted", "", second)
+		r.force(r.name)
+		expect("lost", lost, second)
+		second.leave(lost)
+	}, "python", "asyncio", "node")
+}

@@ -110,3 +110,52 @@ func periodAfterALoss(r *run, s subject) {
 	committed.finish()
 	s.oncePer(r.name, time.Hour).skips(alreadyDone)
 }
+
+// schedules has the options of a hold for each way to name a run.
+var schedules = []fields{
+	{"wait_ms": 0, "tick": "1"},
+	{"wait_ms": 0, "period_ms": time.Hour},
+}
+
+// awaitMark waits until a call is skipped because of the mark, and not because of the lock.
+func (l locker) awaitMark(job string, schedule fields) {
+	l.r.Helper()
+	l.r.eventually("the run is marked", func() bool {
+		for l.has("hook") {
+			l.await("hook") // the queue of events is limited
+		}
+		e := l.expect("once", l.start(job, schedule, fields{"work_ms": 0}).await("left"), ok)
+		if e.Get("outcome") == ran {
+			l.r.Fatal("the work has run again")
+		}
+		return e.Get("outcome") == alreadyDone
+	})
+}
+
+func doneMarksAtOnce(r *run, s subject) {
+	if !s.isFake() {
+		onlyOnNewNodes(r.T)
+	}
+	for i, schedule := range schedules {
+		job := r.numbered(i)
+		h := s.start(job, schedule).entered()
+		s.start(job, schedule).skips(runningElsewhere)
+		h.done()
+		s.awaitMark(job, schedule)
+		s.heldBy(job, h, "")
+		s.start(job, noWait).fails(busy)
+		h.is(ok)
+		h.finish()
+		s.cycle(job, briefly)
+	}
+}
+
+// This holds at a node that refuses the early mark too.
+func failureAfterDoneIsNotRepeated(r *run, s subject) {
+	for i, schedule := range schedules {
+		h := s.start(r.numbered(i), schedule).entered()
+		h.done()
+		h.leave(workFailed, fields{"fail": 1})
+		s.start(r.numbered(i), schedule, briefly).skips(alreadyDone)
+	}
+}

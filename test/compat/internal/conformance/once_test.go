@@ -43,3 +43,21 @@ func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 		l.once(r.name, "1").skips(alreadyDone)
 	})
 }
+
+func TestOnceDoesNotRepeatARunnerThatCrashesAfterDone(t *testing.T) {
+	onlyOnNewNodes(t)
+	each(t, func(r *run) {
+		l, w := r.locker(), r.ownWorker()
+		runner := r.locker()
+		runner.cycle(r.name) // a call without a wait leaves a new process little time to connect
+		for i, schedule := range schedules {
+			runner.start(r.numbered(i), schedule, fields{"ttl_ms": safeTTL}).entered().done()
+			l.awaitMark(r.numbered(i), schedule)
+		}
+		w.Kill()
+		for i, schedule := range schedules {
+			r.awaitFree(r.numbered(i))
+			l.start(r.numbered(i), schedule).skips(alreadyDone)
+		}
+	})
+}

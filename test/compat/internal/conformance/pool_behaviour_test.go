@@ -28,29 +28,42 @@ var poolBehaviours = []struct {
 	{"loss", lossOfAPartitionIsRaised},
 	{"close", closeWaitsForBlocks},
 	{"arguments", poolArguments},
+	{"leave", leaveKeepsTheLocker},
+	{"leave-timeout", closeDoesNotWaitAfterALateLeave},
+	{"started", startedFollowsTheMembership},
+	{"state", loadThenWorkThenSave},
+	{"slow-load", serveGivesUpOnASlowLoad},
+	{"failed-load", failedLoadIsRepeated},
+	{"never-loaded", noSaveWithoutALoad},
+	{"failed-save", partitionMovesAfterAFailedSave},
+	{"lost-state", noSaveAfterALoss},
+	{"context", functionsHaveTheContextOfRun},
 }
 
 func TestPoolBehaviour(t *testing.T) {
 	t.Parallel()
 	for _, b := range poolBehaviours {
-		t.Run(b.name, func(t *testing.T) {
-			eachAsPoolUser(t, func(r *run) {
-				r.subcase("real", func(r *run) {
-					p, tap := r.tappedPool(2)
-					s := poolSubject{p, tap, r.rivalWorker(rivalID, rivalAddress)}
-					p.move(0, rivalID)
-					p.move(1, rivalID)
-					defer p.call("close")
-					b.body(r, s)
-				})
-				r.subcase("fake", func(r *run) {
-					p := pool{r.lockerWith(fields{"fake": 1}), 2}
-					defer p.call("close")
-					b.body(r, poolSubject{pool: p})
-				})
-			})
-		})
+		t.Run(b.name, func(t *testing.T) { eachPoolSubject(t, b.body) })
 	}
+}
+
+// eachPoolSubject runs a case on the real Locker and on the fake of each interface.
+func eachPoolSubject(t *testing.T, body func(*run, poolSubject)) {
+	eachAsPoolUser(t, func(r *run) {
+		r.subcase("real", func(r *run) {
+			p, tap := r.tappedPool(2)
+			s := poolSubject{p, tap, r.rivalWorker(rivalID, rivalAddress)}
+			p.move(0, rivalID)
+			p.move(1, rivalID)
+			defer p.call("close")
+			body(r, s)
+		})
+		r.subcase("fake", func(r *run) {
+			p := pool{r.lockerWith(fields{"fake": 1}), 2}
+			defer p.call("close")
+			body(r, poolSubject{pool: p})
+		})
+	})
 }
 
 // control calls a control of a fake, or else its equivalent for a cluster.
@@ -197,8 +210,9 @@ func closeWaitsForBlocks(r *run, s poolSubject) {
 	started, h := m.started(), s.serve(0).entered()
 	closing := s.call("close")
 	m.stops(started, false)
-	time.Sleep(500 * time.Millisecond)
+	time.Sleep(3 * time.Second) // this is longer than close waits for the releases of locks
 	m.undisturbed()
+	closing.lacks("closed", "close has returned during a block")
 	if s.tap != nil && text(s.ownerOf(0), "owner") != workerID {
 		r.Error("the partition was released during a block")
 	}
@@ -210,6 +224,84 @@ func closeWaitsForBlocks(r *run, s poolSubject) {
 		s.tap.awaitClosed()
 	}
 	s.run().ends(closed)
+}
+
+func startedFollowsTheMembership(r *run, s poolSubject) {
+	s.expectNotStarted("before run")
+	m := s.run(fields{"health": "fail", "no_work": 1})
+	m.awaitChecks(s.locker, 2)
+	s.expectNotStarted("before a successful check")
+	if s.tap != nil {
+		resume := s.tap.silence(poolSync)
+		m.setHealth(s.locker, "ok")
+		m.awaitChecks(s.locker, 2)
+		s.expectNotStarted("before the cluster has answered")
+		resume()
+	}
+	m.setHealth(s.locker, "ok")
+	r.eventually("the worker has started", s.hasStarted)
+	s.assign(0)
+	h := s.awaitServe(0, ok)
+	if s.tap != nil {
+		s.lose(0)
+		r.eventually("started is false after the loss", func() bool { return !s.hasStarted() })
+		h.leave(lost)
+		r.eventually("the worker has started again", s.hasStarted)
+		s.assign(0)
+		h = s.awaitServe(0, ok)
+	}
+	s.leave(fields{"timeout_ms": 0}).gives(false)
+	s.expectNotStarted("during a leave")
+	h.leave(ok)
+	m.ends(ok)
+	s.expectNotStarted("after run")
+}
+
+func (p pool) hasStarted() bool {
+	p.r.Helper()
+	return p.op("pool_started").await("readiness").number("started") == 1
+}
+
+func (p pool) expectNotStarted(when string) {
+	p.r.Helper()
+	if p.hasStarted() {
+		p.r.Fatalf("started is true %s", when)
+	}
+}
+
+func functionsHaveTheContextOfRun(r *run, s poolSubject) {
+	s.cycle(r.name) // the Locker's connections and timers begin in another context
+	m := s.run(stateful, fields{"health": "ok", "fail_times": 1})
+	s.assign(0)
+	events := []event{m.await("loaded"), m.started(), m.started()}
+	h := s.serve(0).entered()
+	s.revoke(0)
+	events = append(events, m.await("stopped"))
+	h.leave(ok) // the end of the block starts save
+	events = append(events, m.await("saved"))
+	m.awaitChecks(s.locker, 1)
+	for _, e := range append(events, m.health(s.locker)) {
+		if e.Get("context") != m.id {
+			r.Errorf("%q has the context %q, want %q", e.Get("event"), e.Get("context"), m.id)
+		}
+	}
+}
+
+func TestFakeServesAfterAssign(t *testing.T) {
+	each(t, func(r *run) {
+		s := poolSubject{pool: pool{r.lockerWith(fields{"fake": 1}), 2}}
+		defer s.call("close")
+		s.assign(0)
+		early := s.serve(0)
+		time.Sleep(200 * time.Millisecond) // as if the thread of run were slow to begin
+		s.run(fields{"no_work": 1})
+		early.entered().leave(ok)
+		for range 20 {
+			s.assign(1)
+			s.serve(1).entered().leave(ok)
+			s.revoke(1)
+		}
+	})
 }
 
 func poolArguments(_ *run, s poolSubject) {

@@ -129,9 +129,9 @@ func (m member) ends(want string) event {
 }
 
 // serve begins a block for a key of the partition.
-func (p pool) serve(partition int) *hold {
+func (p pool) serve(partition int, options ...fields) *hold {
 	p.r.Helper()
-	return &hold{object: p.op("pool_serve", fields{"key": p.key(partition)})}
+	return &hold{object: p.op("pool_serve", append(options, fields{"key": p.key(partition)})...)}
 }
 
 // awaitServe repeats serve until it has the outcome. For ok, it returns the open block.

@@ -53,7 +53,6 @@ func TestPartitionIsReleasedAfterItsFunction(t *testing.T) {
 				p, _ := r.tappedPool(1)
 				defer p.call("close")
 				r.pin(0, workerID)
-				// This is longer than close waits.
 				m := p.run(fields{"stop_ms": 2500 * time.Millisecond})
 				started := m.started()
 				r.rivalWorker(rivalID, rivalAddress)
@@ -71,6 +70,7 @@ func TestPartitionIsReleasedAfterItsFunction(t *testing.T) {
 func TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain(t *testing.T) {
 	eachAsPoolUser(t, func(r *run) {
 		p, tap := r.tappedPool(1)
+		defer p.call("close")
 		m := p.run(fields{"ttl_ms": safeTTL, "watch": 1})
 		first := m.started()
 		tap.awaitMore(renew, 1)
@@ -91,7 +91,7 @@ func TestCutOffWorkerStopsAtItsDeadlineAndJoinsAgain(t *testing.T) {
 			r.Errorf("token %s follows token %s", second.Get("token"), first.Get("token"))
 		}
 		// A function that only checks is not told of a move.
-		p.close()
+		p.leave(fields{"timeout_ms": 0}).await("pool_left")
 		tap.killWorker()
 		m.ends(ok)
 	})
@@ -222,61 +222,6 @@ func TestParkedPartition(t *testing.T) {
 		m.started()
 		p.awaitRoute(0, workerID)
 		p.serve(0).entered().leave(ok)
-	})
-}
-
-func (m member) setHealth(l locker, is string) time.Time {
-	m.r.Helper()
-	at := time.Now()
-	l.call("pool_health", fields{"run": m.id, "is": is}).await("health_set")
-	return at
-}
-
-func TestUnhealthyWorkerHandsOver(t *testing.T) {
-	eachAsPoolUser(t, func(r *run) {
-		p, tap := r.tappedPool(3)
-		defer p.call("close")
-		// Enough healthy workers must remain.
-		a, b := r.rivalWorker("a", rivalAddress), r.rivalWorker("b", rivalAddress)
-		r.eventually("the rivals share the pool", func() bool {
-			return a.handOver()*b.handOver() == 2
-		})
-		m := p.run(fields{"health": "fail"})
-		tap.awaitReport(time.Time{}, "UNHEALTHY", true)
-		time.Sleep(time.Second)
-		for _, c := range tap.seen(poolSync) {
-			if slices.Contains(c.words, "STARTED") {
-				r.Fatal("the worker reported its start before its first successful check")
-			}
-		}
-		m.setHealth(p.locker, "ok")
-		r.eventually("the worker gets a partition", func() bool {
-			a.handOver()
-			b.handOver()
-			return m.has("started")
-		})
-		started := m.started()
-		m.setHealth(p.locker, "fail")
-		m.stops(started, false)
-		m.undisturbed()
-	})
-}
-
-func TestHangingHealthCheckIsUnhealthy(t *testing.T) {
-	eachAsPoolUser(t, func(r *run) {
-		p, tap := r.tappedPool(1)
-		defer p.call("close")
-		m := p.run(fields{"health": "ok"})
-		m.started()
-		tap.awaitReport(time.Time{}, "STARTED", true)
-		since := m.setHealth(p.locker, "hang")
-		if d := tap.awaitReport(since, "UNHEALTHY", true).at.Sub(since); d < 4*time.Second {
-			r.Errorf("the worker was unhealthy after %v", d)
-		}
-		// The cluster does not drain its only worker, and the package decides nothing.
-		p.serve(0).entered().leave(ok)
-		m.undisturbed()
-		tap.awaitReport(m.setHealth(p.locker, "ok"), "UNHEALTHY", false)
 	})
 }
 

@@ -183,6 +183,13 @@ func onlyInFull(t *testing.T) {
 	}
 }
 
+// onlyOnNewNodes leaves out a case that needs something which the last release lacks.
+func onlyOnNewNodes(t *testing.T) {
+	if *releaseFlag != "" {
+		t.Skip("needs machine version 17")
+	}
+}
+
 func (r *run) must(err error) {
 	r.Helper()
 	if err != nil {

@@ -27,6 +27,7 @@ const (
 	cancelled     = "cancelled"
 	workFailed    = "work"
 	closed        = "closed"
+	baseError     = "base"
 )
 
 // fields are those of a command. Durations are sent in milliseconds, and lists as lines. The value
@@ -175,6 +176,14 @@ func (o object) awaitEither(first, second string) (e event, isFirst bool) {
 
 // has reports whether an event with the name is waiting.
 func (o object) has(name string) bool { return len(o.worker.queue(o.id, name)) > 0 }
+
+// lacks fails the case with this problem if an event with the name is waiting.
+func (o object) lacks(name, problem string) {
+	o.r.Helper()
+	if o.has(name) {
+		o.r.Fatalf("%s: %v", problem, o.await(name).Values)
+	}
+}
 
 // locker is a Locker in a worker.
 type locker struct{ object }

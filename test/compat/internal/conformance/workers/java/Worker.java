@@ -1,5 +1,6 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.github.coordd.CoorddException;
 import io.github.coordd.Event;
 import io.github.coordd.FakeLocker;
 import io.github.coordd.Held;
@@ -31,30 +32,35 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /** The worker for the Java package. The package's doc.go describes the protocol. */
 final class Worker {
   private static final Map<Class<?>, String> KINDS =
-      Map.of(
-          LockBusyException.class, "busy",
-          LockLostException.class, "lost",
-          UnavailableException.class, "unavailable",
-          MisconfiguredException.class, "misconfigured",
-          LockerClosedException.class, "closed",
-          ParkedException.class, "parked",
-          IllegalArgumentException.class, "argument",
-          IllegalStateException.class, "argument",
-          InterruptedException.class, "cancelled",
-          WorkException.class, "work");
+      Map.ofEntries(
+          Map.entry(LockBusyException.class, "busy"),
+          Map.entry(LockLostException.class, "lost"),
+          Map.entry(UnavailableException.class, "unavailable"),
+          Map.entry(MisconfiguredException.class, "misconfigured"),
+          Map.entry(LockerClosedException.class, "closed"),
+          Map.entry(ParkedException.class, "parked"),
+          Map.entry(CoorddException.class, "base"),
+          Map.entry(IllegalArgumentException.class, "argument"),
+          Map.entry(IllegalStateException.class, "argument"),
+          Map.entry(InterruptedException.class, "cancelled"),
+          Map.entry(WorkException.class, "work"));
   private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
   private static final Map<String, Locker> LOCKERS = new ConcurrentHashMap<>();
   private static final Map<String, Held> HOLDS = new ConcurrentHashMap<>();
   private static final Map<String, CompletableFuture<Command>> ORDERS = new ConcurrentHashMap<>();
-  private static final Map<String, String> HEALTH = new ConcurrentHashMap<>();
+  private static final Map<String, Health> HEALTH = new ConcurrentHashMap<>();
+  private static final Map<List<Object>, Integer> CALLS = new ConcurrentHashMap<>();
+  private static final ThreadLocal<String> CONTEXT = new InheritableThreadLocal<>();
   private static final Map<List<Object>, Route> ROUTES = new ConcurrentHashMap<>();
 
   private Worker() {}
@@ -62,6 +68,14 @@ final class Worker {
   /** The work's own error. */
   private static final class WorkException extends Exception {
     private static final long serialVersionUID = 1;
+  }
+
+  /** The state of a run's health check. */
+  private static final class Health {
+    final AtomicInteger calls = new AtomicInteger();
+    final AtomicInteger hung = new AtomicInteger();
+    volatile String state;
+    volatile String context;
   }
 
   private interface Call {
@@ -117,7 +131,13 @@ final class Worker {
     }
 
     void emit(String event, String query) {
-      System.out.println("id=" + id() + "&event=" + event + "&at_us=" + nowMicros() + "&" + query);
+      System.out.println("id=" + id() + "&event=" + event + "&at_us=" + nowMicros() + "&" + query
+          + "&context=" + CONTEXT.get());
+    }
+
+    void emit(String event, Partition part, String query) {
+      emit(event, "partition=" + part.number() + "&token=" + part.token() + "&state="
+          + Objects.requireNonNullElse(part.<String>state(), "") + query);
     }
   }
 
@@ -134,13 +154,23 @@ final class Worker {
     switch (command.get("op")) {
       case "locker" -> command.emit("made", outcome(() -> LOCKERS.put(id, locker(command))));
       case "hold" -> start(command, () -> hold(command));
-      case "pool_run" -> start(command, () -> run(command));
+      case "pool_run" -> {
+        HEALTH.computeIfAbsent(id, _ -> new Health()).state = command.get("health");
+        start(command, () -> run(command));
+      }
       case "pool_serve" -> start(command, () -> serve(command));
       case "pool_owner" -> background(command, "route", () -> owner(command));
       case "pool_partition" -> command.emit("partition", answer(() -> partition(command)));
+      case "pool_leave" -> background(command, "pool_left", () -> leavePool(command));
+      case "pool_started" ->
+          command.emit("readiness", "started=" + (command.pool().hasStarted() ? 1 : 0));
       case "pool_health" -> {
-        HEALTH.put(command.get("run"), command.get("is"));
-        command.emit("health_set", "");
+        Health health = HEALTH.get(command.get("run"));
+        if (command.has("is")) {
+          health.state = command.get("is");
+        }
+        command.emit("health",
+            "calls=" + health.calls + "&hung=" + health.hung + "&context=" + health.context);
       }
       case "check" ->
           command.emit(
@@ -270,7 +300,10 @@ final class Worker {
   }
 
   private static Thread background(Command command, String event, Question question) {
-    var thread = new Thread(() -> command.emit(event, answer(question)));
+    var thread = new Thread(() -> {
+      CONTEXT.set(command.id());
+      command.emit(event, answer(question));
+    });
     thread.setDaemon(true);
     thread.start();
     return thread;
@@ -377,45 +410,122 @@ final class Worker {
       options = options.withTtl(command.duration("ttl_ms"));
     }
     if (command.has("health")) {
-      HEALTH.putIfAbsent(command.id(), command.get("health"));
       options = options.withHealthy(() -> isHealthy(command));
+    }
+    if (command.has("load")) {
+      options = options.withLoad(part -> load(command, part));
+    }
+    if (command.has("save")) {
+      options = options.withSave(part -> save(command, part));
     }
     if (command.has("no_work")) {
       command.pool().run(options);
     } else {
-      Map<Integer, Integer> calls = new ConcurrentHashMap<>();
-      command.pool().run(options,
-          part -> runPartition(command, part, calls.merge(part.number(), 1, Integer::sum)));
+      command.pool().run(options, part -> runPartition(command, part));
     }
     return "";
   }
 
-  private static boolean isHealthy(Command command) throws InterruptedException {
-    while (HEALTH.get(command.id()).equals("hang")) {
-      Thread.sleep(10);
-    }
-    return HEALTH.get(command.id()).equals("ok");
+  private static String leavePool(Command command) {
+    Pool pool = command.pool();
+    boolean hasLeft =
+        command.has("timeout_ms") ? pool.leave(command.duration("timeout_ms")) : pool.leave();
+    return "&has_left=" + (hasLeft ? 1 : 0);
   }
 
-  private static void runPartition(Command command, Partition part, int call)
-      throws InterruptedException, WorkException {
-    String which = "partition=" + part.number() + "&token=" + part.token();
-    command.emit("started", which + "&name=" + encode(part.name()));
-    if (call <= command.number("fail_times")) {
+  private static void callInside(Command command, String place) {
+    if (place.equals(command.get("inside"))) {
+      command.emit(
+          "called", command.get("calls").equals("leave") ? leavePool(command) : close(command));
+    }
+  }
+
+  private static boolean isHealthy(Command command) throws InterruptedException {
+    Health health = HEALTH.get(command.id());
+    health.context = CONTEXT.get();
+    health.calls.incrementAndGet();
+    String state = health.state;
+    switch (state) {
+      case "hang" -> health.hung.incrementAndGet();
+      case "call" -> {
+        health.state = "ok";
+        callInside(command, "health");
+      }
+      case "hang-once" -> {
+        health.state = "ok";
+        new CompletableFuture<Void>().join(); // It ignores interrupts, like a read of a socket.
+      }
+      default -> { }
+    }
+    for (; state.equals("hang"); state = health.state) {
+      Thread.sleep(10);
+    }
+    return switch (state) {
+      case "ok", "call" -> true;
+      case "fail" -> false;
+      default -> throw new IllegalStateException(state);
+    };
+  }
+
+  private static void failAtFirst(Command command, String times, Partition part)
+      throws WorkException {
+    int call = CALLS.merge(List.of(command.id(), times, part.number()), 1, Integer::sum);
+    if (call <= command.number(times)) {
       throw new WorkException();
-    } else if (command.has("watch")) {
-      command.emit("stopped", which + "&checked_us=" + lastSuccess(part::check));
+    }
+  }
+
+  private static String lossOf(Partition part) {
+    return "&lost=" + ("kind=ok".equals(outcome(part::check)) ? 0 : 1);
+  }
+
+  private static String load(Command command, Partition part)
+      throws InterruptedException, WorkException {
+    command.emit("loading", part, "");
+    callInside(command, "load");
+    Thread.sleep(command.number("load_ms"));
+    failAtFirst(command, "load_fail_times", part);
+    command.emit("loaded", part, "");
+    return "state-" + part.token();
+  }
+
+  private static void save(Command command, Partition part)
+      throws InterruptedException, WorkException {
+    command.emit("saving", part, "");
+    callInside(command, "save");
+    Thread.sleep(command.number("save_ms"));
+    command.emit("saved", part, lossOf(part));
+    if (command.has("save_fails")) {
+      throw new WorkException();
+    }
+  }
+
+  private static void runPartition(Command command, Partition part)
+      throws InterruptedException, WorkException {
+    command.emit("started", part, "&name=" + encode(part.name()));
+    failAtFirst(command, "fail_times", part);
+    callInside(command, "function");
+    if (command.has("watch")) {
+      command.emit("stopped", part, "&checked_us=" + lastSuccess(part::check));
+    } else if (command.has("busy")) {
+      while (!part.waitMoving(Duration.ZERO)) {
+        for (long until = nowMicros() + 1000; nowMicros() < until; ) {
+          Thread.onSpinWait();
+        }
+      }
+      command.emit("stopped", part, "");
     } else if (!command.has("returns")) {
       part.waitMoving(FOREVER);
-      command.emit("moving", which + "&lost=" + ("kind=ok".equals(outcome(part::check)) ? 0 : 1));
+      command.emit("moving", part, lossOf(part));
       Thread.sleep(command.number("stop_ms"));
-      command.emit("stopped", which);
+      command.emit("stopped", part, "");
     }
   }
 
   private static String serve(Command command) throws InterruptedException, WorkException {
     try (Partition part = command.pool().serve(command.get("key"))) {
-      command.emit("entered", "partition=" + part.number() + "&token=" + part.token());
+      command.emit("entered", part, "");
+      callInside(command, "block");
       stay(command);
     }
     return "";

@@ -1,11 +1,13 @@
 // The worker for the Node.js package. The package's doc.go describes the protocol.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import process from "node:process";
 import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
 import {
+  CoorddError,
   FakeLocker,
   LockBusyError,
   Locker,
@@ -28,6 +30,7 @@ const kinds = [
   [LockerClosedError, "closed"],
   [NotOwnerError, "not_owner"],
   [ParkedError, "parked"],
+  [CoorddError, "base"],
   [RangeError, "argument"],
   [TypeError, "argument"],
   [CancelError, "cancelled"],
@@ -39,9 +42,12 @@ const holds = new Map();
 const healths = new Map();
 /** The last route for each Locker, pool and key. */
 const routes = new Map();
+/** The ID of the command. */
+const contexts = new AsyncLocalStorage({ defaultValue: "" });
 
 function emit({ id }, event, fields = {}) {
-  const line = new URLSearchParams({ id, event, at_us: Date.now() * 1000, ...fields });
+  const head = { id, event, at_us: Date.now() * 1000, context: contexts.getStore() };
+  const line = new URLSearchParams({ ...head, ...fields });
   process.stdout.write(`${line}\n`);
 }
 
@@ -81,7 +87,9 @@ async function work(command, held) {
     token: held.token,
     names: held.names?.join("\n"),
     partition: held.number,
+    state: held.state ?? "",
   });
+  if (command.inside) await callInside(command, "block");
   if (command.work_ms) return sleep(Number(command.work_ms));
   const { block_ms: blockMs, fail } = await order;
   block(blockMs);
@@ -139,47 +147,112 @@ async function answer(command, event, call) {
   }
 }
 
-function partitionWork(command) {
+async function leavePool(command) {
+  const left = await poolOf(command).leave({ timeoutMs: optional(command.timeout_ms) });
+  return { has_left: Number(left) };
+}
+
+async function callInside(command, place) {
+  if (command.inside !== place) return;
+  const call = command.calls === "leave" ? leavePool(command) : lockers.get(command.locker).close();
+  emit(command, "called", await call);
+}
+
+function emitAbout(command, event, { number: partition, token, state = "" }, fields) {
+  emit(command, event, { partition, token, state, ...fields });
+}
+
+const lossOf = ({ check }) => ({ lost: Number(outcome(check).kind !== "ok") });
+
+/** Returns a function that throws in its first calls for each partition. */
+function failAtFirst(times = 0) {
   const calls = new Map();
-  return async ({ number: partition, token, name, check, moving }) => {
-    emit(command, "started", { partition, token, name });
-    calls.set(partition, (calls.get(partition) ?? 0) + 1);
-    if (calls.get(partition) <= Number(command.fail_times ?? 0)) throw new WorkError();
+  return ({ number }) => {
+    calls.set(number, (calls.get(number) ?? 0) + 1);
+    if (calls.get(number) <= Number(times)) throw new WorkError();
+  };
+}
+
+function partitionLoad(command) {
+  const fail = failAtFirst(command.load_fail_times);
+  return async (part) => {
+    emitAbout(command, "loading", part);
+    await callInside(command, "load");
+    await sleep(Number(command.load_ms ?? 0));
+    fail(part);
+    emitAbout(command, "loaded", part);
+    return `state-${part.token}`;
+  };
+}
+
+async function save(command, part) {
+  emitAbout(command, "saving", part);
+  await callInside(command, "save");
+  await sleep(Number(command.save_ms ?? 0));
+  emitAbout(command, "saved", part, lossOf(part));
+  if (command.save_fails) throw new WorkError();
+}
+
+function partitionWork(command) {
+  const fail = failAtFirst(command.fail_times);
+  return async (part) => {
+    const { name, check, moving } = part;
+    emitAbout(command, "started", part, { name });
+    fail(part);
     if (command.returns) return;
+    await callInside(command, "function");
     let checked = 0;
     if (command.watch) {
       for (let began = Date.now(); outcome(check).kind === "ok"; began = Date.now()) {
         checked = began;
         await sleep(1);
       }
+    } else if (command.busy) {
+      for (; !moving.aborted; await nextTurn()) block(1);
     } else {
-      await once(moving, "abort");
-      emit(command, "moving", { partition, token, lost: Number(outcome(check).kind !== "ok") });
+      if (!moving.aborted) await once(moving, "abort");
+      emitAbout(command, "moving", part, lossOf(part));
       await sleep(Number(command.stop_ms ?? 0));
     }
-    emit(command, "stopped", { partition, token, checked_us: checked * 1000 });
+    emitAbout(command, "stopped", part, { checked_us: checked * 1000 });
   };
 }
 
-async function isHealthy(run) {
-  while (healths.get(run) === "hang") await sleep(20, undefined, { ref: false });
-  return healths.get(run) === "ok";
+async function isHealthy(command) {
+  const health = healths.get(command.id);
+  const { state } = health;
+  health.context = contexts.getStore();
+  health.calls++;
+  if (state === "hang") health.hung++;
+  if (state === "hang-once" || state === "call") health.state = "ok";
+  if (state === "call") await callInside(command, "health");
+  if (state === "hang-once") await new Promise(() => {});
+  while (health.state === "hang") await sleep(20, undefined, { ref: false });
+  if (!["ok", "fail"].includes(health.state)) throw new WorkError(health.state);
+  return health.state === "ok";
 }
 
 const operations = {
   hold,
   pool_run(command) {
     const { worker: id, address } = command;
-    healths.set(command.id, command.health);
-    const healthy = command.health && (() => isHealthy(command.id));
+    healths.set(command.id, { state: command.health, calls: 0, hung: 0, context: "" });
+    const healthy = command.health && (() => isHealthy(command));
     const options = { id, address, healthy, ttlMs: optional(command.ttl_ms) };
+    if (command.load) options.load = partitionLoad(command);
+    if (command.save) options.save = (part) => save(command, part);
     const run = () =>
       poolOf(command).run(options, command.no_work ? undefined : partitionWork(command));
     return answer(command, "left", run);
   },
   pool_health(command) {
-    healths.set(command.run, command.is);
-    emit(command, "health_set");
+    const health = healths.get(command.run);
+    health.state = command.is ?? health.state;
+    emit(command, "health", health);
+  },
+  pool_leave: (command) => answer(command, "pool_left", () => leavePool(command)),
+  pool_started(command) {
+    emit(command, "readiness", { started: Number(poolOf(command).started) });
   },
   pool_serve: (command) =>
     answer(command, "left", () =>
@@ -262,6 +335,6 @@ const operations = {
 
 createInterface({ input: process.stdin }).on("line", (line) => {
   const command = Object.fromEntries(new URLSearchParams(line));
-  operations[command.op](command);
+  contexts.run(command.id, () => operations[command.op](command));
 });
 emit({ id: "worker" }, "ready");

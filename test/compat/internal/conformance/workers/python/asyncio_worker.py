@@ -27,6 +27,7 @@ tasks: set[asyncio.Task[None]] = set()
 async def work(command: Command, held: coordd.asyncio.Held) -> None:
     holds[command["id"]] = held
     protocol.emit_entered(command, held)
+    await call_inside(command, "block")
     if "work_ms" in command:
         await asyncio.sleep(seconds(command, "work_ms"))
         return
@@ -44,6 +45,8 @@ async def work(command: Command, held: coordd.asyncio.Held) -> None:
 
 
 async def hold(command: Command) -> None:
+    protocol.context.set(command["id"])
+
     async def run() -> coordd.Outcome | None:
         locker = lockers[command["locker"]]
         if command["op"] == "pool_serve":
@@ -67,12 +70,16 @@ async def hold(command: Command) -> None:
 async def function(command: Command, part: coordd.asyncio.Partition) -> None:
     if not pools.begin_function(command, part):
         return
+    await call_inside(command, "function")
     checked = 0
     try:
         if "watch" in command:
             while (began := protocol.now_us()) and pools.is_safe(part):
                 checked = began
                 await asyncio.sleep(0.001)
+        elif "busy" in command:
+            while not await part.wait_moving(0):
+                pools.compute()
         else:
             await part.wait_moving()
             pools.emit_moving(command, part)
@@ -81,16 +88,53 @@ async def function(command: Command, part: coordd.asyncio.Partition) -> None:
         pools.emit_stopped(command, part, checked)
 
 
-async def is_healthy(run: str) -> bool:
-    while pools.health[run] == "hang":
+async def load(command: Command, part: coordd.asyncio.Partition) -> str:
+    pools.emit_about(command, "loading", part)
+    await call_inside(command, "load")
+    await asyncio.sleep(seconds(command, "load_ms"))
+    return pools.end_load(command, part)
+
+
+async def save(command: Command, part: coordd.asyncio.Partition) -> None:
+    pools.emit_about(command, "saving", part)
+    await call_inside(command, "save")
+    await asyncio.sleep(seconds(command, "save_ms"))
+    pools.end_save(command, part)
+
+
+async def is_healthy(command: Command) -> bool:
+    health = pools.health[command["id"]]
+    match state := health.begin():
+        case "call":
+            await call_inside(command, "health")
+        case "hang-once":
+            await asyncio.sleep(3600)
+    while state == "hang":
         await asyncio.sleep(0.01)
-    return pools.health[run] == "ok"
+        state = health.state
+    return pools.health_result(state)
 
 
 async def run_pool(command: Command) -> None:
-    options = pools.run_options(command, partial(is_healthy, command["id"]))
+    protocol.context.set(command["id"])
+    options = pools.run_options(command, is_healthy, load, save)
     work = None if "no_work" in command else partial(function, command)
     await pools.pool(lockers[command["locker"]], command).run(work, **options)
+
+
+async def leave_pool(command: Command) -> dict[str, object]:
+    pool = pools.pool(lockers[command["locker"]], command)
+    return {"has_left": int(await pool.leave(**pools.leave_options(command)))}
+
+
+async def call_inside(command: Command, place: str) -> None:
+    if command.get("inside") != place:
+        return
+    if command["calls"] == "leave":
+        emit(command, "called", **await leave_pool(command))
+    else:
+        await lockers[command["locker"]].close()
+        emit(command, "called")
 
 
 async def find_owner(command: Command) -> coordd.Route:
@@ -108,6 +152,8 @@ async def call(command: Command) -> None:
     match command["op"]:
         case "pool_run":
             emit(command, "left", **await outcome(run_pool(command)))
+        case "pool_leave":
+            emit(command, "pool_left", **await outcome(leave_pool(command)))
         case "pool_owner":
             emit(command, "route", **await outcome(find_owner(command)))
         case "wait_lost":
@@ -129,6 +175,8 @@ def start(coroutine: Coroutine[None, None, None]) -> None:
 
 def dispatch(command: Command) -> None:
     key = command["id"]
+    if "health" in command:  # here, so that the next command finds it
+        pools.health[key] = pools.Health(command["health"])
     match command["op"]:
         case "locker":
             classes = coordd.asyncio.Locker, coordd.testing.AsyncFakeLocker
@@ -137,9 +185,9 @@ def dispatch(command: Command) -> None:
         case "hold" | "pool_serve":
             inboxes[key] = asyncio.Queue()
             start(hold(command))
-        case "pool_health" | "pool_partition":
+        case "pool_health" | "pool_partition" | "pool_started":
             pools.answer(lockers[command["locker"]], command)
-        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_owner":
+        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_leave" | "pool_owner":
             start(call(command))
         case "done":
             holds[key].done()

@@ -5,6 +5,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Iterator
+from contextvars import ContextVar
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
@@ -12,6 +13,7 @@ import coordd
 
 Command = dict[str, str]
 
+context = ContextVar("context", default="")  # the ID of the hold or the run
 _output: threading.RLock
 
 
@@ -31,6 +33,7 @@ KINDS: dict[type[BaseException], str] = {
     coordd.LockerClosed: "closed",
     coordd.NotOwner: "not_owner",
     coordd.Parked: "parked",
+    coordd.CoorddError: "base",
     ValueError: "argument",
     InterruptError: "cancelled",
     WorkError: "work",
@@ -62,8 +65,8 @@ os.register_at_fork(after_in_child=_reset_output)
 
 
 def emit(command: Command, event: str, **fields: object) -> None:
-    line = urlencode({"id": command["id"], "event": event, "at_us": now_us(), **fields})
-    data = line.encode() + b"\n"
+    head = {"id": command["id"], "event": event, "at_us": now_us(), "context": context.get()}
+    data = urlencode(head | fields).encode() + b"\n"
     with _output:
         while data:
             data = data[os.write(1, data) :]
@@ -163,7 +166,7 @@ def request(locker: Any, command: Command) -> Any:  # noqa: ANN401
 
 def emit_entered(command: Command, held: coordd.Held | coordd.Partition) -> None:
     if isinstance(held, coordd.Partition):
-        emit(command, "entered", token=held.token, partition=held.number)
+        emit(command, "entered", token=held.token, partition=held.number, state=held.state or "")
     else:
         emit(command, "entered", token=held.token, names="\n".join(held.names))
 

@@ -36,6 +36,7 @@ def take(locker: coordd.Locker, name: str) -> None:
 def work(command: Command, held: coordd.Held) -> None:
     holds[command["id"]] = held
     protocol.emit_entered(command, held)
+    call_inside(command, "block")
     if "work_ms" in command:
         time.sleep(seconds(command, "work_ms"))
         return
@@ -52,6 +53,8 @@ def work(command: Command, held: coordd.Held) -> None:
 
 
 def hold(command: Command) -> None:
+    protocol.context.set(command["id"])
+
     def run() -> coordd.Outcome | None:
         locker, timed = lockers[command["locker"]], "cancel_after_us" in command
         try:
@@ -81,11 +84,15 @@ def hold(command: Command) -> None:
 def function(command: Command, part: coordd.Partition) -> None:
     if not pools.begin_function(command, part):
         return
+    call_inside(command, "function")
     checked = 0
     if "watch" in command:
         while (began := protocol.now_us()) and pools.is_safe(part):
             checked = began
             time.sleep(0.001)
+    elif "busy" in command:
+        while not part.wait_moving(0):
+            pools.compute()
     else:
         part.wait_moving()
         pools.emit_moving(command, part)
@@ -93,16 +100,53 @@ def function(command: Command, part: coordd.Partition) -> None:
     pools.emit_stopped(command, part, checked)
 
 
-def is_healthy(run: str) -> bool:
-    while pools.health[run] == "hang":
+def load(command: Command, part: coordd.Partition) -> str:
+    pools.emit_about(command, "loading", part)
+    call_inside(command, "load")
+    time.sleep(seconds(command, "load_ms"))
+    return pools.end_load(command, part)
+
+
+def save(command: Command, part: coordd.Partition) -> None:
+    pools.emit_about(command, "saving", part)
+    call_inside(command, "save")
+    time.sleep(seconds(command, "save_ms"))
+    pools.end_save(command, part)
+
+
+def is_healthy(command: Command) -> bool:
+    health = pools.health[command["id"]]
+    match state := health.begin():
+        case "call":
+            call_inside(command, "health")
+        case "hang-once":
+            time.sleep(3600)
+    while state == "hang":
         time.sleep(0.01)
-    return pools.health[run] == "ok"
+        state = health.state
+    return pools.health_result(state)
 
 
 def run_pool(command: Command) -> None:
-    options = pools.run_options(command, partial(is_healthy, command["id"]))
+    protocol.context.set(command["id"])
+    options = pools.run_options(command, is_healthy, load, save)
     work = None if "no_work" in command else partial(function, command)
     pools.pool(lockers[command["locker"]], command).run(work, **options)
+
+
+def leave_pool(command: Command) -> dict[str, object]:
+    pool = pools.pool(lockers[command["locker"]], command)
+    return {"has_left": int(pool.leave(**pools.leave_options(command)))}
+
+
+def call_inside(command: Command, place: str) -> None:
+    if command.get("inside") != place:
+        return
+    if command["calls"] == "leave":
+        emit(command, "called", **leave_pool(command))
+    else:
+        lockers[command["locker"]].close()
+        emit(command, "called")
 
 
 def find_owner(command: Command) -> coordd.Route:
@@ -114,6 +158,8 @@ def call(command: Command) -> None:
     match command["op"]:
         case "pool_run":
             emit(command, "left", **protocol.outcome(partial(run_pool, command)))
+        case "pool_leave":
+            emit(command, "pool_left", **protocol.outcome(partial(leave_pool, command)))
         case "pool_owner":
             emit(command, "route", **protocol.outcome(partial(find_owner, command)))
         case "wait_lost":
@@ -129,6 +175,8 @@ def call(command: Command) -> None:
 
 def dispatch(command: Command) -> None:
     key = command["id"]
+    if "health" in command:  # here, so that the next command finds it
+        pools.health[key] = pools.Health(command["health"])
     match command["op"]:
         case "locker":
             make = partial(protocol.make_locker, coordd.Locker, coordd.testing.FakeLocker, command)
@@ -141,9 +189,9 @@ def dispatch(command: Command) -> None:
                 emit(command, "left", kind="unavailable", message="no thread is free")
             else:
                 threading.Thread(target=hold, args=(command,), daemon=True).start()
-        case "pool_health" | "pool_partition":
+        case "pool_health" | "pool_partition" | "pool_started":
             pools.answer(lockers[command["locker"]], command)
-        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_owner":
+        case "wait_lost" | "holder" | "close" | "pool_run" | "pool_leave" | "pool_owner":
             threading.Thread(target=call, args=(command,), daemon=True).start()
         case "done":
             holds[key].done()
