@@ -66,7 +66,7 @@ func (e *effects) markJob(op *command.JobDone, keepsLock bool) (command.WaiterID
 			}
 		}
 		e.noteSuccess(run, op.Token, &a)
-		s.markRun(run, op.Token, op.Run.KeepMilliseconds)
+		s.markRun(run, op.Token, op.Run.KeepMilliseconds, a.marked)
 		e.skipDoneWaits(key, run)
 	}
 	if a.job && !a.marked && s.atLeast(versions.Failures) {

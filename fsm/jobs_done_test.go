@@ -57,6 +57,22 @@ func TestRunWithEarlyMarkIsOneSuccessHoweverItEnds(t *testing.T) {
 	}
 }
 
+// An early mark must not shorten the time for which a finished run is skipped.
+func TestKeepCountsFromEndOfRunWithEarlyMark(t *testing.T) {
+	for _, cleanUp := range []command.Instant{testKeep / 10, testKeep - 1, testKeep, 10 * testKeep} {
+		l := jobLog(t, versions.Failures)
+		done := l.startRun(l.jobWait(tickRun("1")))
+		l.must(command.JobMark(done))
+		l.now += cleanUp
+		l.must(done)
+		l.expireAfter(testKeep - 1)
+		l.expectCode(jobAcquire("job", done.Run), command.CodeDone)
+		l.must(done, command.JobMark(done)) // late copies extend nothing
+		l.expireAfter(1)
+		l.completeRun(jobAcquire("job", done.Run))
+	}
+}
+
 func TestEarlyMarkCannotClose(t *testing.T) {
 	l := jobLog(t, versions.Failures)
 	done := l.startRun(l.jobWait(tickRun("1")))

@@ -90,17 +90,19 @@ func (s *state) putJob(key markKey, job jobRecord) {
 }
 
 // markRun records a success. A tick keeps its first mark, and a job's record only moves forward.
-func (s *state) markRun(run runRecord, token command.Token, keepMs int64) {
+// With renews, the run was marked early, and its keep counts again from now.
+func (s *state) markRun(run runRecord, token command.Token, keepMs int64, renews bool) {
 	key := jobKeyOf(run.job)
 	old, until := s.liveJob(key), s.now.Add(run.period+keepMs)
 	job, mark := old, markKeyOf(run.job, run.tick)
 	s.removeMark(mark.reservation())
-	if _, marked := s.liveMark(mark); !marked && run.tick != "" {
+	first, marked := s.liveMark(mark)
+	if run.tick != "" && (!marked || renews && first.deadline.at < until) {
 		s.putMark(mark, until)
 		job.expires = max(job.expires, until)
 	}
-	if run.began > job.began {
-		job.began, job.expires = run.began, max(job.expires, until)
+	if run.began > job.began || renews {
+		job.began, job.expires = max(job.began, run.began), max(job.expires, until)
 	}
 	if token > job.token || job.revision == 0 {
 		job.token, job.tick, job.period = token, run.tick, run.period
