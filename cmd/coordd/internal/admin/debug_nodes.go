@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -158,6 +159,9 @@ func (n *debugNode) collect(
 			content, err = fetch(ctx, target, login, request.path, debugTimeout+request.wait)
 		}
 		if err == nil {
+			if request.path == "/metrics" {
+				content = seriesOfJob.ReplaceAll(content, nil)
+			}
 			n.files = append(n.files, debugFile{request.file, content})
 			continue
 		}
@@ -168,6 +172,10 @@ func (n *debugNode) collect(
 		n.failures = append(n.failures, fmt.Errorf("%s: %w", request.file, err))
 	}
 }
+
+// seriesOfJob matches the metrics that name a job. An archive is sent to others, and such a name
+// can contain a customer's ID or address.
+var seriesOfJob = regexp.MustCompile(`(?m)^coordd_job_\w+\{name=.*\n`)
 
 // sharedHost returns the host of an endpoint that a certificate names, if err says that it lacks
 // the node's own address. Identical instances have only their shared name in their certificate.

@@ -105,6 +105,9 @@ func TestDebugArchiveHasNoSecrets(t *testing.T) {
 	defer func() { _ = conn.Close() }()
 	reply, err := conn.Do(t.Context(), "SET", "job", "value-s3cr3t", "NX", "PX", "600000")
 	succeed(t, errors.Join(err, reply.Err()))
+	reply, err = conn.Do(t.Context(), "LOCK.ACQUIRE", "mail:s3cr3t@example.com", "TICK", "1",
+		"PX", "600000")
+	succeed(t, errors.Join(err, reply.Err()))
 
 	as := func(login string) (map[string]string, error) {
 		return debugArchive(t, "--cpu=1s", "--tls-ca", caFile,
@@ -118,7 +121,7 @@ func TestDebugArchiveHasNoSecrets(t *testing.T) {
 	files, err := as("ops:ops-s3cr3t")
 	succeed(t, err)
 	for name, want := range map[string]string{
-		"status.json": `"members"`, "settings.json": `"zone": "zone-a"`, "metrics.txt": "coordd_",
+		"status.json": `"members"`, "settings.json": `"zone": "zone-a"`, "metrics.txt": "coordd_jobs 1",
 		"stacks.txt": "hashicorp/raft", "goroutine.pprof": "hashicorp/raft", "heap.pprof": "inuse_space",
 		"cpu.pprof": "nanoseconds", "version.json": "go_version", "endpoints.json": node.Endpoint(),
 	} {
