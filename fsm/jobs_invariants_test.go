@@ -59,7 +59,7 @@ func (c *consistency) jobStatuses(s *state) {
 			"%q has %d failures, but no run", key.job, status.failures)
 		return true
 	})
-	c.expect(index.sizes == s.statusIndex.sizes && index.ages.Len() == s.statusIndex.ages.Len(),
+	c.expect(index.services == s.statusIndex.services && index.ages.Len() == s.statusIndex.ages.Len(),
 		"the index of statuses has %v bytes, want %v", s.statusIndex.totals, index.totals)
 }
 

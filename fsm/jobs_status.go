@@ -52,7 +52,9 @@ func (s *state) noteEndOfRun(run runRecord, a *acquireRecord, end *ending) pastR
 	failure := s.runUntil(end.at, past, a)
 	status.noteRepetition(&failure)
 	status.failure, status.earlierFailure = failure, status.failure
-	status.failures++
+	if !s.isDone(run) { // no further attempt could reset the count after a late mark
+		status.failures++
+	}
 	s.putStatus(key, status)
 	return past
 }
@@ -80,7 +82,9 @@ func (e *effects) noteSuccess(run runRecord, token command.Token, a *acquireReco
 	success, laterFailures := s.runUntil(s.now, pastRun{RunSucceeded, run.tick, run.period}, a), 0
 	if a.token == 0 {
 		success.token, success.client, success.durationMs = token, "", 0
-		laterFailures = max(e.amendHistory(run.job, &success), status.withdrawFailure(&success))
+		counts := s.failsAnotherRun(run, token)
+		laterFailures = max(
+			e.amendHistory(run.job, &success, counts), status.withdrawFailure(&success, counts))
 	}
 	if token > status.success.token {
 		status.noteRepetition(&success)
@@ -89,15 +93,28 @@ func (e *effects) noteSuccess(run runRecord, token command.Token, a *acquireReco
 	s.putStatus(key, status)
 }
 
+// failureTest reports whether the failure of a run with the given token counts after a late mark.
+type failureTest func(pastRun, command.Token) bool
+
+// failsAnotherRun selects the failures after the late run, except further attempts at that run.
+// These often fail only because its work is done, as on a unique key.
+func (s *reader) failsAnotherRun(late runRecord, lateToken command.Token) failureTest {
+	// Once a period's next run is due, it is unknown to which run a failure belongs.
+	nextIsDue := late.tick == "" && 2*(beganOffset+int64(s.elapsed())-late.began) >= late.period
+	return func(failed pastRun, token command.Token) bool {
+		return token > lateToken && (failed.tick != late.tick || nextIsDue)
+	}
+}
+
 // amendHistory turns the past hold of a run whose mark came late into a success, and takes the
-// run's client and duration from it. It returns how many later runs in the history have failed.
-func (e *effects) amendHistory(job string, late *endedRun) (laterFailures int) {
+// run's client and duration from it. It returns how many failures in the history still count.
+func (e *effects) amendHistory(job string, late *endedRun, counts failureTest) (laterFailures int) {
 	s := e.m.state
 	name := keyOf(command.Name{Key: job})
 	s.reader.history.eachRow(name, func(key historyKey, past pastRecord) bool {
 		failed := past.run.outcome == RunFailed || past.run.outcome == RunLost
 		switch {
-		case past.token > late.token && failed:
+		case failed && counts(past.run, past.token):
 			laterFailures++
 		case past.token == late.token:
 			late.client, late.durationMs = cmp.Or(past.client, past.owner), int64(s.now-past.since)
@@ -114,7 +131,7 @@ func (e *effects) amendHistory(job string, late *endedRun) (laterFailures int) {
 
 // withdrawFailure is amendHistory for the two failures that a status keeps. These outlast the
 // history, which other locks can displace.
-func (r *jobStatus) withdrawFailure(late *endedRun) (laterFailures int) {
+func (r *jobStatus) withdrawFailure(late *endedRun, counts failureTest) (laterFailures int) {
 	var kept []endedRun
 	for _, failure := range [...]endedRun{r.failure, r.earlierFailure} {
 		if failure.token == late.token {
@@ -122,7 +139,7 @@ func (r *jobStatus) withdrawFailure(late *endedRun) (laterFailures int) {
 			late.durationMs = failure.durationMs + max(0, late.unixMs-failure.unixMs)
 			continue
 		}
-		if kept = append(kept, failure); failure.token > late.token {
+		if kept = append(kept, failure); counts(failure.pastRun, failure.token) {
 			laterFailures++
 		}
 	}

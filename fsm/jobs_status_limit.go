@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -20,7 +21,7 @@ const (
 	singleRunShare = 10
 	// statusAgeStep, in ms, saves a frequent job the update of its age at each run.
 	statusAgeStep = 3_600_000
-	// nameGroups is the number of groups over which the names of jobs are spread.
+	// nameGroups is the number of services, and of groups in each, to which names are hashed.
 	nameGroups = 256
 )
 
@@ -30,47 +31,62 @@ const (
 	repeatedRuns
 )
 
-// nameGroupOf returns the same group for names that differ only in an ID. It hashes the name up to
-// the last punctuation before its first digit, and whether there is a digit. So "orders:17" and
-// "orders:a4f2" share a group, and "orders:nightly" and "orders:weekly" share another.
-func nameGroupOf(job string) int {
-	end, hasDigit := 0, false
+// nameGroup sorts the names of jobs in two levels, so that those with an ID displace each other.
+type nameGroup struct {
+	// service is a hash of the name up to its first punctuation, unless a digit comes first. It
+	// gathers names with any ID, such as "tenant:acme:sync" and "tenant:globex:sync".
+	service uint8
+	// group is a hash of the name up to the last punctuation before its first digit, and of whether
+	// there is a digit. It separates "orders:17" and "orders:a4f2" from "orders:nightly".
+	group uint8
+}
+
+func nameGroupOf(job string) nameGroup {
+	first, last, hasDigit := 0, 0, false
 	for i := 0; i < len(job) && !hasDigit; i++ {
 		hasDigit = '0' <= job[i] && job[i] <= '9'
 		if letter := job[i] | 0x20; !hasDigit && (letter < 'a' || letter > 'z') && job[i] < 0x80 {
-			end = i + 1
+			first, last = cmp.Or(first, i+1), i+1
 		}
 	}
-	hash := xxhash.Sum64String(job[:end])
+	group := xxhash.Sum64String(job[:last])
 	if hasDigit {
-		hash++
+		group++
 	}
-	return int(hash % nameGroups)
+	return nameGroup{uint8(xxhash.Sum64String(job[:first])), uint8(group)}
 }
 
-// statusAge orders the statuses of each kind and group by their last use.
+// statusClass is the kind of a job and the group of its name.
+type statusClass struct {
+	kind uint8
+	nameGroup
+}
+
+func (c statusClass) order() int { return int(c.kind)<<16 | int(c.service)<<8 | int(c.group) }
+
+// statusAge orders the statuses of each class by their last use.
 type statusAge struct {
-	used        command.Instant
-	hash        uint64 // of the job's name
-	kind, group uint8
+	used  command.Instant
+	hash  uint64 // of the job's name
+	class statusClass
 }
 
 func compareStatusAges(a, b statusAge) int {
-	if a.kind != b.kind || a.group != b.group {
-		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.group, b.group))
+	if a.class != b.class {
+		return cmp.Compare(a.class.order(), b.class.order())
 	}
 	return cmp.Or(cmp.Compare(a.used, b.used), cmp.Compare(a.hash, b.hash))
 }
 
-func (r *jobStatus) kind() uint8 {
+func (r *jobStatus) class(key markKey) statusClass {
 	if r.repeated {
-		return repeatedRuns
+		return statusClass{repeatedRuns, nameGroupOf(key.job)}
 	}
-	return singleRun
+	return statusClass{singleRun, nameGroupOf(key.job)}
 }
 
 func (r *jobStatus) age(key markKey) statusAge {
-	return statusAge{r.used, key.prefix.High, r.kind(), uint8(nameGroupOf(key.job))}
+	return statusAge{r.used, key.prefix.High, r.class(key)}
 }
 
 // size is what a status counts toward maxStatusSize.
@@ -85,9 +101,11 @@ func (r *jobStatus) size(key markKey) int64 {
 
 // statusIndex finds the status to displace. It follows from the table, and is in no snapshot.
 type statusIndex struct {
-	ages   *ordered.Map[statusAge, int32] // how many rows have the age; hashes can collide
-	sizes  [2][nameGroups]int64
-	totals [2]int64
+	ages *ordered.Map[statusAge, int32] // how many rows have the age; hashes can collide
+	// These are the sizes of each kind, of its services, and of their groups.
+	totals   [2]int64
+	services [2][nameGroups]int64
+	groups   [2][nameGroups]*[nameGroups]int64 // nil before a service's first status
 }
 
 func newStatusIndex() *statusIndex {
@@ -108,8 +126,14 @@ func (x *statusIndex) watch(key markKey, before, after *jobStatus) {
 }
 
 func (x *statusIndex) add(age statusAge, rows int32, size int64) {
-	x.sizes[age.kind][age.group] += size
-	x.totals[age.kind] += size
+	c := age.class
+	groups := &x.groups[c.kind][c.service]
+	if *groups == nil {
+		*groups = new([nameGroups]int64)
+	}
+	(*groups)[c.group] += size
+	x.services[c.kind][c.service] += size
+	x.totals[c.kind] += size
 	if old, _ := x.ages.Get(age); old+rows == 0 {
 		x.ages.Delete(age)
 	} else {
@@ -118,18 +142,18 @@ func (x *statusIndex) add(age statusAge, rows int32, size int64) {
 }
 
 // victim returns the age of the status to displace: the least recently used one in the largest
-// group, of the jobs with a single run unless these are down to their share.
+// group of the largest service, of the jobs with a single run unless these are down to their share.
 func (x *statusIndex) victim() (oldest statusAge) {
-	first := statusAge{used: -1 << 63, kind: singleRun}
+	largest := func(sizes *[nameGroups]int64) uint8 {
+		return uint8(slices.Index(sizes[:], slices.Max(sizes[:])))
+	}
+	c := statusClass{kind: singleRun}
 	if x.totals[singleRun] <= maxStatusSize/singleRunShare {
-		first.kind = repeatedRuns
+		c.kind = repeatedRuns
 	}
-	var largest int64
-	for group, size := range &x.sizes[first.kind] {
-		if size > largest {
-			first.group, largest = uint8(group), size
-		}
-	}
+	c.service = largest(&x.services[c.kind])
+	c.group = largest(x.groups[c.kind][c.service])
+	first := statusAge{used: -1 << 63, class: c}
 	x.ages.Ascend(first, func(age statusAge, _ int32) bool {
 		oldest = age
 		return false

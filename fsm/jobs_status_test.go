@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -181,6 +182,35 @@ func TestLateMarkLeavesLaterSuccess(t *testing.T) {
 	l.expectHistory("job", "3 failed, 2 succeeded, 1 succeeded")
 }
 
+// A run that is done gets no further attempt, so nothing would end an alert for these failures.
+func TestFailedAttemptsAtRunThatIsDoneDoNotCount(t *testing.T) {
+	for _, run := range []command.JobRun{tickRun("1"), periodRun(10_000)} {
+		for _, markComesFirst := range []bool{false, true} {
+			l := jobLog(t, versions.Failures)
+			call := jobAcquire("job", run)
+			late := l.startRun(call)
+			l.expireAfter(1000)
+			l.must(releaseOf(l.startRun(call)))
+			ends := []command.Op{releaseOf(l.startRun(call)), late}
+			if markComesFirst {
+				slices.Reverse(ends)
+			}
+			l.must(ends...)
+			l.expectJob("job",
+				fmt.Sprintf("0 failures, success %s by  in 1000 ms, failed %[1]s by  in 0 ms", run.Tick))
+		}
+	}
+}
+
+func TestLateMarkOfPeriodLeavesFailureOfNextRun(t *testing.T) {
+	l := jobLog(t, versions.Failures)
+	call := jobAcquire("job", periodRun(10_000))
+	late := l.startRun(call)
+	l.expireAfter(5000)
+	l.must(releaseOf(l.startRun(call)), late)
+	l.expectJob("job", "1 failures, success  by  in 5000 ms, failed  by  in 0 ms")
+}
+
 // The entry that brings the mark may also be the first to see that the hold has expired.
 func TestMarkOfHoldThatHasJustExpiredIsSuccess(t *testing.T) {
 	l := jobLog(t, versions.Failures)
@@ -309,9 +339,14 @@ func longNames(format string) func(int) string {
 
 const longNamesAtLimit = maxStatusSize / 4000
 
-func TestManyNamesDisplaceNoOtherJobs(t *testing.T) {
+// withLetters replaces the digits in names.
+func withLetters(nameOf func(int) string) func(int) string {
 	letters := strings.NewReplacer("0", "g", "1", "h", "2", "i", "3", "j", "4", "k",
 		"5", "l", "6", "m", "7", "n", "8", "o", "9", "p")
+	return func(i int) string { return letters.Replace(nameOf(i)) }
+}
+
+func TestManyNamesDisplaceNoOtherJobs(t *testing.T) {
 	for what, flood := range map[string]struct {
 		nameOf    func(int) string
 		ticks     []string
@@ -320,9 +355,10 @@ func TestManyNamesDisplaceNoOtherJobs(t *testing.T) {
 		"numbers":          {longNames("app:%d:"), []string{"t"}, true},
 		"hexadecimal IDs":  {longNames("orders:a%x0:"), []string{"t"}, true},
 		"repeated tenants": {longNames("sync:%d:"), []string{"1", "2"}, true},
-		"retried IDs without a pattern": {
-			func(i int) string { return letters.Replace(longNames("%d:")(i)) }, []string{"t", "t"}, false,
-		},
+		"tenants by name":  {withLetters(longNames("sync:%d:")), []string{"1", "2"}, true},
+		"IDs of letters":   {withLetters(longNames("orders:%d:")), []string{"t"}, true},
+
+		"retried IDs without a pattern": {withLetters(longNames("%d:")), []string{"t", "t"}, false},
 	} {
 		t.Run(what, func(t *testing.T) {
 			l := jobLog(t, versions.Failures)
@@ -372,6 +408,25 @@ func TestStatusesCountTowardNoLimit(t *testing.T) {
 	if removed != 1000 || l.m.Memory() != memory || l.m.StateBytes() != size {
 		t.Errorf("the removal of %d statuses has changed %+v and %d bytes to %+v and %d",
 			removed, memory, size, l.m.Memory(), l.m.StateBytes())
+	}
+}
+
+func TestMetricsKeepOtherJobsBesideTenantsWithNames(t *testing.T) {
+	for _, tenants := range []int{500, 5000} {
+		l := jobLog(t, versions.Failures)
+		l.completeRuns(tenants, 2,
+			withLetters(func(i int) string { return fmt.Sprintf("tenant:%d:sync", i) }), tickRun("t"))
+		l.completeRuns(20, 2, withLetters(numberedNames("billing:")), tickRun("t"))
+		stats, billing := l.m.JobStats(1000), 0
+		for _, job := range stats.Jobs {
+			if strings.HasPrefix(job.Name, "billing:") {
+				billing++
+			}
+		}
+		if billing != 20 || len(stats.Jobs) != min(1000, tenants+20) {
+			t.Errorf("beside %d tenants, %d of 20 other jobs are among the %d in the metrics",
+				tenants, billing, len(stats.Jobs))
+		}
 	}
 }
 
