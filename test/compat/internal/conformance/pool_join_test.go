@@ -41,6 +41,7 @@ func TestWorkerTakesOverFromItsLostSession(t *testing.T) {
 				r.Errorf("a join takes over from the session %q, want %q", got, want)
 			}
 		}
+		p.leave().gives(true) // without its tap, the worker would try until the end of its long TTL
 	})
 }
 

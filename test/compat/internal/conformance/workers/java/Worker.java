@@ -455,7 +455,7 @@ final class Worker {
         health.state = "ok";
         new CompletableFuture<Void>().join(); // It ignores interrupts, like a read of a socket.
       }
-      default -> { }
+      default -> {}
     }
     for (; state.equals("hang"); state = health.state) {
       Thread.sleep(10);
