@@ -165,4 +165,7 @@ func TestBusyFunctionsTakeTurns(t *testing.T) {
 	t.Run("small", func(t *testing.T) {
 		alone(t, func(r *run) { takeTurns(r, min(runtime.NumCPU()+4, 32)) })
 	})
+	t.Run("virtual-threads", func(t *testing.T) {
+		alone(t, func(r *run) { takeTurns(r, 257) }, "java")
+	})
 }

@@ -14,6 +14,7 @@ public final class Partition implements AutoCloseable {
   private final Ownership ownership;
   private final boolean isBlock;
   private final AtomicBoolean isClosed = new AtomicBoolean();
+  private volatile long turnEnd = Turns.NO_TURN;
 
   Partition(Ownership ownership, boolean isBlock) {
     this.ownership = ownership;
@@ -96,7 +97,11 @@ public final class Partition implements AutoCloseable {
    * @throws IllegalArgumentException if the timeout is negative
    */
   public boolean waitMoving(Duration timeout) throws InterruptedException {
-    return ownership.waitMoving(Clock.toMillis("timeout", timeout));
+    long timeoutMs = Clock.toMillis("timeout", timeout);
+    if (timeoutMs == 0 && Thread.currentThread().isVirtual() && !ownership.isMoving()) {
+      turnEnd = Turns.take(turnEnd);
+    }
+    return ownership.waitMoving(timeoutMs);
   }
 
   /**
