@@ -155,14 +155,14 @@ func (j *jobView) state() table.Cell {
 // details has a line for each run that the status keeps, and for the last skipped call.
 func (j *jobView) details() (text string) {
 	if run := j.Running; run != nil {
-		text += fmt.Sprintf("Running:      since %s, for %s\n", run.At, run.details())
+		text += fmt.Sprintf("Running:      since %s%s\n", run.At, run.details(", for "))
 	}
 	if run := j.Success; run != nil {
-		text += fmt.Sprintf("Last success: %s, after %s\n", run.At, run.details())
+		text += fmt.Sprintf("Last success: %s%s\n", run.At, run.details(", after "))
 	}
 	if run := j.Failure; run != nil {
-		text += fmt.Sprintf("Last failure: %s, %s after %s\n",
-			run.At, table.Printable(run.Outcome), run.details())
+		text += fmt.Sprintf("Last failure: %s, %s%s\n",
+			run.At, table.Printable(run.Outcome), run.details(" after "))
 	}
 	if skip := j.Skip; skip != nil {
 		text += fmt.Sprintf("Last skip:    %s, %s\n",
@@ -171,8 +171,10 @@ func (j *jobView) details() (text string) {
 	return text
 }
 
-func (r *runView) details() string {
-	text := span(r.DurationMs)
+func (r *runView) details(beforeDuration string) (text string) {
+	if r.DurationMs > 0 { // otherwise it may be unknown
+		text = beforeDuration + span(r.DurationMs)
+	}
 	if r.Tick != "" {
 		text += ", tick " + table.Printable(r.Tick)
 	}
