@@ -128,20 +128,25 @@ func (e *effects) resume(op command.PoolResumeBy) command.Reply {
 		return *problem
 	}
 	defer p.close()
-	s, key := e.m.state, pinKey{op.Pool, op.Partition}
-	event := Event{Reason: reasonResumed, Actor: op.Actor}
-	switch {
-	case s.isParked(op.Pool, int(op.Partition)):
-		r, _ := s.parked.Get(key)
-		s.parked.Remove(key)
-		event.Why = r.reason
-		p.tellPartition(op.Partition, event)
+	p.tellResume(op)
+	if s := e.m.state; s.isParked(op.Pool, int(op.Partition)) {
+		s.parked.Remove(pinKey{op.Pool, op.Partition})
 		p.change()
-	case slices.ContainsFunc(s.blameOf(p.name).suspects(),
-		func(b blamedPartition) bool { return b.partition == op.Partition }):
-		p.tellPartition(op.Partition, event)
 	}
 	p.clearBlame(op.Partition)
 	p.advance()
 	return command.OK()
+}
+
+// tellResume reports that a partition is about to be resumed, if it is parked or a suspect.
+func (p *pool) tellResume(op command.PoolResumeBy) {
+	s := p.e.m.state
+	if !s.atLeast(versions.Failures) {
+		return // The reads would change the metered effort of older versions.
+	}
+	r, parked := s.parked.Get(pinKey{p.name, op.Partition})
+	if parked || slices.ContainsFunc(s.blameOf(p.name).suspects(),
+		func(b blamedPartition) bool { return b.partition == op.Partition }) {
+		p.tellPartition(op.Partition, Event{Reason: reasonResumed, Actor: op.Actor, Why: r.reason})
+	}
 }

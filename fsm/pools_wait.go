@@ -33,10 +33,11 @@ func newShareTable(j *table.Journal) *table.Map[workerKey, command.Instant] {
 
 // noteShares is called before the pool gets another target.
 func (p *pool) noteShares(next *ring.Table) {
-	s, old := p.e.m.state, p.target()
+	s := p.e.m.state
 	if !s.atLeast(versions.Failures) {
-		return
+		return // Even a read of the target would change the metered effort of older versions.
 	}
+	old := p.target()
 	for _, member := range old.Members() {
 		if _, stays := next.Slot(member.ID); !stays {
 			s.shares.Remove(workerKey{p.name, member.ID})

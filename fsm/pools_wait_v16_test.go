@@ -12,17 +12,38 @@ import (
 	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
-// failureHistoriesHash is the result of release 0.15. It never changes.
-const failureHistoriesHash = 0xbd10f76acd0e72c4
+// These are the results of release 0.15. They never change.
+const (
+	failureHistoriesHash = 0xbd10f76acd0e72c4
+	failureEffortsHash   = 0xe3de94ddf34577c4
+)
 
 // The logs of TestPoolsKeepTheirRulesAtEachVersion are too short for failures. Like those, these
 // share no code with other tests, because they must never change.
 func TestFailuresReplayAsInVersion16(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
+	if got := hashFailureHistories(t, 30, false); got != failureHistoriesHash {
+		t.Errorf("the states, replies and events have the hash %#016x, want %#016x",
+			got, uint64(failureHistoriesHash))
+	}
+}
+
+// The effort of a command decides whether the later ones in its entry are deferred. One further
+// access to a table can therefore give a node another state than its peers of an older release.
+func TestPoolCommandsHaveEffortsOfVersion16(t *testing.T) {
+	t.Parallel()
+	if got := hashFailureHistories(t, 10, true); got != failureEffortsHash {
+		t.Errorf("the efforts have the hash %#016x, want %#016x", got, uint64(failureEffortsHash))
+	}
+}
+
+func hashFailureHistories(t *testing.T, histories uint64, efforts bool) uint64 {
 	digest := fnv.New64a()
-	for seed := range uint64(30) {
-		h := failureHistory{t: t, machine: fsm.New(), source: rand.NewPCG(seed, 2), digest: digest}
+	for seed := range histories {
+		h := failureHistory{
+			t: t, machine: fsm.New(), source: rand.NewPCG(seed, 2), digest: digest, efforts: efforts,
+		}
 		h.apply(command.RaiseVersion{Version: 16})
 		h.apply(command.PoolCreateWithPolicy{
 			Create: command.PoolCreate{Pool: "p", Partitions: 12, Settings: command.PoolSettings{
@@ -35,10 +56,7 @@ func TestFailuresReplayAsInVersion16(t *testing.T) {
 			h.step(calm)
 		}
 	}
-	if got := digest.Sum64(); got != failureHistoriesHash {
-		t.Errorf("the states, replies and events have the hash %#016x, want %#016x",
-			got, uint64(failureHistoriesHash))
-	}
+	return digest.Sum64()
 }
 
 type failureHistory struct {
@@ -46,6 +64,7 @@ type failureHistory struct {
 	machine *fsm.Machine
 	source  *rand.PCG
 	digest  hash.Hash64
+	efforts bool // whether the digest includes the effort of each op
 	index   uint64
 	now     command.Instant
 	outages int64
@@ -55,6 +74,9 @@ type failureHistory struct {
 func (h *failureHistory) pick(n uint64) int64 { return int64(h.source.Uint64() % n) }
 
 func (h *failureHistory) apply(ops ...command.Op) []command.Reply {
+	if h.efforts && len(ops) > 1 { // The meter has only the last command of an entry.
+		return append(h.apply(ops[0]), h.apply(ops[1:]...)...)
+	}
 	h.index++
 	entry := command.Entry{Term: 1, Now: h.now}
 	for _, op := range ops {
@@ -66,6 +88,9 @@ func (h *failureHistory) apply(ops ...command.Op) []command.Reply {
 	}
 	_, state := h.machine.Hash()
 	fmt.Fprintln(h.digest, state)
+	if h.efforts {
+		fmt.Fprintln(h.digest, fsm.MeasuredEffort(h.machine))
+	}
 	for _, reply := range applied.Replies {
 		h.hashReply(reply)
 	}
