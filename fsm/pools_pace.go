@@ -15,7 +15,8 @@ import (
 // and a limit of one. Neither applies before versions.Isolation.
 //
 // From versions.Failures on, a worker whose share is full of overdue drains may have one further
-// drain, which takes no slot. Its hung functions then keep only their own partitions.
+// move. That takes no slot, whether it is being prepared or drains. Its hung functions then keep
+// only their own partitions.
 type moveSlots struct {
 	free      int // negative if the limit is exceeded
 	perWorker int
@@ -23,8 +24,10 @@ type moveSlots struct {
 	moving, stuck []int
 }
 
+func (m *moveSlots) isStuck(owner int) bool { return m.stuck[owner] > 0 }
+
 func (m *moveSlots) allows(owner int) bool {
-	if m.stuck[owner] > 0 {
+	if m.isStuck(owner) {
 		return m.moving[owner] == m.stuck[owner]
 	}
 	return m.free > 0 && m.moving[owner] < m.perWorker
@@ -32,7 +35,7 @@ func (m *moveSlots) allows(owner int) bool {
 
 func (m *moveSlots) take(owner int) {
 	m.moving[owner]++
-	if m.stuck[owner] == 0 {
+	if !m.isStuck(owner) {
 		m.free--
 	}
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -104,6 +105,38 @@ func TestHungWorkerTakesNoFurtherSlots(t *testing.T) {
 	}
 	if stats := w.stats(); w.owners()["w1"] != 0 || stats.Draining != 3 || stats.Overdue != 2 {
 		t.Errorf("the owners are %v, with %+v", w.owners(), stats)
+	}
+}
+
+// The preparations for the partitions of the hung worker are slow, and those for the other fast.
+func TestPreparationsForHungWorkerTakeNoSlots(t *testing.T) {
+	t.Parallel()
+	for _, moves := range []uint32{1, 4} {
+		w := newWorld(t, t, 120, command.PoolSettings{Drain: 500, Moves: moves})
+		w.staff(4, command.PoolJoin{})
+		w.setPolicy(command.PoolPolicy{Warmup: command.MaxWarmup})
+		prepare := func(owner string) {
+			for _, next := range []string{"w1", "w2", "w3"} {
+				ready := w.readiness(next)
+				ready.Partitions = slices.DeleteFunc(ready.Partitions,
+					func(r command.Release) bool { return w.parts()[r.Partition].owner != owner })
+				w.seal(ready)
+			}
+		}
+		w.seal(command.PoolLeave{Member: w.member("w0")})
+		for range 4 {
+			prepare("w0")
+			w.renew()
+			w.pass(600)
+		}
+		w.seal(command.PoolLeave{Member: w.member("w1")})
+		for range 30 {
+			prepare("w1")
+			w.acknowledge("w1", false)
+		}
+		if stats := w.stats(); w.owners()["w1"] != 0 || stats.Preparing > 1 {
+			t.Errorf("%d moves: the owners are %v, with %+v", moves, w.owners(), stats)
+		}
 	}
 }
 

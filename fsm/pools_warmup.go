@@ -83,14 +83,17 @@ func (p *pool) warmUp(waiting, owners []int, workers []ownerMoves) (mayDrain, th
 	slots := p.slotsAfterDrains(workers)
 	preparing := map[string]int{} // by next owner
 	for _, r := range notDraining {
-		if i, found := slices.BinarySearch(waiting, r.partition); found && r.until == 0 {
+		switch i, found := slices.BinarySearch(waiting, r.partition); {
+		case found && slots.isStuck(owners[i]):
+			slots.take(owners[i])
+		case found && r.until == 0:
 			// A partition that only waits for a slow owner must not delay the others.
 			if owner := owners[i]; workers[owner].overdue == 0 && slots.allows(owner) {
 				slots.take(owner)
 			} else {
 				slots.moving[owner]++
 			}
-		} else {
+		default:
 			slots.free--
 			preparing[r.worker]++
 		}
@@ -114,7 +117,11 @@ func (p *pool) warmUp(waiting, owners []int, workers []ownerMoves) (mayDrain, th
 			drains = true // its owner would not serve it during a preparation
 		case p.limitsStarts() && s.isProvisional(p.name, next):
 			drains = true // its owner has stopped waiting, so a substitute gets it
-		case slots.free > 0 && slots.allows(owners[i]) && preparing[next] < slots.perWorker:
+		case !slots.allows(owners[i]):
+		case slots.isStuck(owners[i]):
+			p.beginPreparation(partition, next, timeout)
+			slots.take(owners[i])
+		case preparing[next] < slots.perWorker:
 			p.beginPreparation(partition, next, timeout)
 			slots.free--
 			preparing[next]++
