@@ -32,6 +32,7 @@ func TestFailuresReplayAsInVersion16(t *testing.T) {
 // The effort of a command decides whether the later ones in its entry are deferred. One further
 // access to a table can therefore give a node another state than its peers of an older release.
 func TestPoolCommandsHaveEffortsOfVersion16(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	if got := hashFailureHistories(t, 10, true); got != failureEffortsHash {
 		t.Errorf("the efforts have the hash %#016x, want %#016x", got, uint64(failureEffortsHash))
