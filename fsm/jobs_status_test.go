@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -453,5 +454,24 @@ func TestMetricsShareTheirLimit(t *testing.T) {
 		if got := fmt.Sprint(counts); got != want || stats.Total != 255 || stats.Failing != 20 {
 			t.Errorf("a limit of %d selects %s of %d, want %s", limit, got, stats.Total, want)
 		}
+	}
+}
+
+// The limit counts each status as minStatusSize at least, which must cover its memory.
+func TestStatusesTakeTheMemoryThatTheirLimitCounts(t *testing.T) {
+	const jobs = 20_000
+	l := atVersion(t, versions.Failures)
+	l.now, l.index = 30*24*3_600_000, 1<<30
+	l.must(command.ClockOffset{Milliseconds: 1_800_000_000_000})
+	l.completeRuns(jobs, 2, numberedNames("billing:invoices:tenant-"), tickRun("t"))
+	l.expireAfter(testKeep)
+	l.entries = nil
+	heap := liveHeap()
+	l.remove("*")
+	l.entries = nil
+	each := (heap - liveHeap()) / jobs
+	runtime.KeepAlive(l)
+	if t.Logf("a status takes %d bytes", each); each < minStatusSize/4 || each > minStatusSize*3/2 {
+		t.Errorf("the removal has freed %d bytes for each job", each)
 	}
 }
