@@ -142,7 +142,7 @@ type Run struct {
 	Partitions int
 	// BadWorkers says that the pool workload ran with workload.PoolPlan.BadWorkers.
 	BadWorkers bool
-	// ProvenTrials says that the run lasted beyond workload.ProvenTrialsFrom.
+	// ProvenTrials says that the run lasted at least workload.ProvenTrialsRun.
 	ProvenTrials bool
 	// ClockTolerance is by how much clocks may have been bent, as a fraction.
 	ClockTolerance float64

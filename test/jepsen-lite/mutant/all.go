@@ -82,9 +82,6 @@ func tryingWaits(duration time.Duration) func(*run.Plan) {
 	}
 }
 
-// provenTrials is long enough for trials in pools with a proven worker.
-const provenTrials = workload.ProvenTrialsFrom + 20*time.Second
-
 const (
 	short = 10 * time.Second
 	long  = 30 * time.Second
@@ -175,10 +172,10 @@ var hunts = map[string]struct {
 	"newcomer-gets-nothing":      {few, nil},
 	"restart-loses-the-place":    {few, nil},
 	"late-report-counts":         {few, nil},
-	"failures-not-copied":        {0, tryingWaits(provenTrials)},
-	"every-new-worker-waits":     {0, tryingWaits(provenTrials)},
-	"no-wait-after-crashes":      {0, tryingWaits(provenTrials)},
-	"first-failure-ends-no-wait": {0, tryingWaits(provenTrials)},
+	"failures-not-copied":        {0, tryingWaits(workload.ProvenTrialsRun)},
+	"every-new-worker-waits":     {0, tryingWaits(workload.ProvenTrialsRun)},
+	"no-wait-after-crashes":      {0, tryingWaits(workload.ProvenTrialsRun)},
+	"first-failure-ends-no-wait": {0, tryingWaits(workload.ProvenTrialsRun)},
 	"wait-without-proven-worker": {0, tryingWaits(long)},
 	"unhealthy-out-at-once":      {few, nil},
 	"parked-partition-granted":   {few, nil},

@@ -73,7 +73,7 @@ func (r *run) evidence(ctx context.Context) (*check.Run, error) {
 	}
 	evidence := &check.Run{Workloads: r.plan.Workloads, Events: events, Operations: operations, TTL: r.plan.TTL, Recovery: r.result}
 	evidence.Partitions, evidence.BadWorkers = r.plan.Pool.Count(), r.plan.Pool.BadWorkers
-	evidence.ProvenTrials = r.plan.Duration > workload.ProvenTrialsFrom
+	evidence.ProvenTrials = r.plan.Duration >= workload.ProvenTrialsRun
 	for _, fault := range r.verdict.Faults {
 		evidence.Faults = append(evidence.Faults, fault.Name)
 		if fault.Round > 0 {

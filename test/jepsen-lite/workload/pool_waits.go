@@ -3,10 +3,12 @@ package workload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
+	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -28,15 +30,15 @@ const (
 )
 
 const (
-	// ProvenTrialsFrom is the time in a run from which trials expect a proven worker.
-	ProvenTrialsFrom = provenAfter + 10*time.Second
+	// ProvenTrialsRun is the duration of a run from which it must have trials with a proven worker.
+	ProvenTrialsRun = provenAfter + 30*time.Second
 
 	provenAfter  = 2 * time.Minute
 	shortestWait = 10 * time.Second
 
-	// There are trialsPerAge trials at the start, and as many from ProvenTrialsFrom on.
+	// There are trialsPerAge trials at the start, and as many once the pools have proven workers.
 	trialsPerAge  = 8
-	trialInterval = 4 * time.Second
+	trialInterval = 3 * time.Second
 )
 
 // trial is one pool of the trials. After a failed command, it sends no further ones.
@@ -59,12 +61,8 @@ func (a *Actor) runTrials(ctx context.Context) {
 		a.rest(ctx, badPoll)
 	}
 	for i, pool := range pools {
-		due := time.Duration(i%trialsPerAge)*trialInterval +
-			time.Duration(i/trialsPerAge)*ProvenTrialsFrom
-		for time.Duration(history.Now()-a.Start) < due && ctx.Err() == nil {
-			a.rest(ctx, badPoll)
-		}
-		if ctx.Err() != nil {
+		due := time.Duration(i%trialsPerAge)*trialInterval + time.Duration(i/trialsPerAge)*provenAfter
+		if !a.awaitAge(ctx, pool, due) {
 			return
 		}
 		t := &trial{actor: a, pool: pool}
@@ -73,17 +71,29 @@ func (a *Actor) runTrials(ctx context.Context) {
 	}
 }
 
+// awaitAge waits until the lasting worker of a pool has an age, and returns false if ctx ends
+// first. The age is on the cluster's clock, which falls behind with each outage.
+func (a *Actor) awaitAge(ctx context.Context, pool string, due time.Duration) bool {
+	for ctx.Err() == nil {
+		t := &trial{actor: a, pool: pool}
+		_, age := t.worker("lasting")
+		if t.err == nil && age >= due {
+			return true
+		}
+		a.rest(ctx, min(max(due-age, badPoll), trialInterval))
+	}
+	return false
+}
+
 // prepareTrials returns the words that name its session, or nil after a failure.
 func (a *Actor) prepareTrials(pools []string) []string {
 	t := &trial{actor: a}
 	session := t.openSession()
 	for _, pool := range pools {
 		t.do("POOL.CREATE", pool, "PARTITIONS", "8", "DEBOUNCE", "0")
-		if t.err != nil {
-			return nil
-		}
-		if len(t.do("POOL.INFO", pool).Maps("workers")) == 0 {
-			t.do(append([]string{"POOL.JOIN", pool, "lasting"}, session...)...)
+		t.do(append([]string{"POOL.JOIN", pool, "lasting"}, session...)...)
+		if refusal, is := errors.AsType[*client.ServerError](t.err); is && refusal.Code == "WORKERBUSY" {
+			t.err = nil // Another process was faster.
 		}
 	}
 	if t.err != nil {
