@@ -133,7 +133,7 @@ func (p Pool) Scale() int {
 func (p Pool) Fullest() (id string, ofShare float64) {
 	weight := int64(0)
 	for _, w := range p.Workers {
-		if w.State != "leaving" {
+		if w.State != "leaving" && w.Owned+w.Target > 0 { // A waiting worker has no share.
 			weight += w.Weight
 		}
 	}

@@ -124,6 +124,7 @@ func TestBars(t *testing.T) {
 
 func TestFullest(t *testing.T) {
 	pool := Pool{Partitions: 90, Owned: 90, Workers: []Worker{{ID: "a", Owned: 30, Weight: 2, State: "active"}, {ID: "b", Owned: 45, Weight: 1, State: "active"}, {ID: "c", Owned: 15, Weight: 9, State: "leaving"}}}
+	pool.Workers = append(pool.Workers, Worker{ID: "waits", Weight: 5, State: "active"})
 	if id, of := pool.Fullest(); id != "b" || of != 1.5 {
 		t.Errorf("%s has %.2f times its share", id, of)
 	}
