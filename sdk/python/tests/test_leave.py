@@ -159,6 +159,42 @@ def test_signal_handler_does_not_wait_for_the_thread_that_saves(stop: str) -> No
     assert (result.stdout.split(), result.stderr) == (["False", "saved"], "")
 
 
+@pytest.mark.parametrize("stop", ["pool.leave(3600)", "locker.close()"])
+def test_signal_handler_may_end_the_process_after_the_hand_over(stop: str) -> None:
+    result = run(
+        PROGRAM,
+        f"signal.signal(signal.SIGTERM, lambda *_: ({stop}, os._exit(0)))",
+        "def work(part):",
+        "    os.kill(os.getpid(), signal.SIGTERM)",
+        "    part.wait_moving(); time.sleep(0.2); print('stopped', flush=True)",
+        "pool.run(work, id='w')",
+    )
+    assert (result.stdout.split(), result.stderr) == (["stopped"], "")
+
+
+def test_worker_whose_leave_is_refused_for_ten_seconds_saves_and_ends(
+    node: FakeNode, suspend: Suspend
+) -> None:
+    def await_refusal() -> None:
+        count = len(node.received("POOL.SYNC"))
+        eventually(lambda: len(node.received("POOL.SYNC")) > count + 1)
+
+    node.script = {"POOL.JOIN": [JOINED], "POOL.SYNC": [assignment(0, 7), b"-NOPERM no\r\n"]}
+    work, saved = Stuck(), []
+    with running(Locker(node.address), work, save=saved.append, ttl=1000) as (pool, call):
+        assert work.entered.wait(20)
+        pool.leave(0)
+        await_refusal()
+        assert serves(pool)
+        suspend(10)
+        assert work.told.wait(20)
+        await_refusal()
+        assert not node.received("SESSION.CLOSE")
+        work.may_return.set()
+        assert call.result(20) is None
+    assert (len(saved), bool(node.sessions)) == (1, False)
+
+
 def test_signal_handler_waits_for_a_worker_on_another_thread() -> None:
     result = run(
         PROGRAM,

@@ -44,7 +44,7 @@ class Assignment:
         self._report_number = 0
         self._overdue_at: dict[Grant, float] = {}  # of moving partitions, until they are logged
         self._overdue_timer = Timer(engine.loop, self._log_overdue)
-        self._hurry_timer = Timer(engine.loop, self._move_all)
+        self._hurry_timer = Timer(engine.loop, self.move_all)
 
     def report(self, flags: Command) -> Command:
         """Returns the worker's whole state if the cluster lacks it. News get a new number."""
@@ -88,7 +88,7 @@ class Assignment:
             if not grant.users:
                 del self.grants[grant.number]
 
-    def _move_all(self) -> None:
+    def move_all(self) -> None:
         overdue_at = _time.now() + _OVERDUE_SECONDS
         for grant in list(self.grants.values()):
             self._stop(grant, overdue_at)

@@ -30,7 +30,8 @@ class Run:
         worker, sleeper = self._worker, self._caller._sleeper()
         try:
             worker.watchers.add(sleeper.wake)
-            worker.runners.add(threading.get_ident())  # a signal handler would keep it from saving
+            if self._options.save:  # a signal handler that waits would keep it from starting those
+                worker.runners.add(threading.get_ident())
             worker.start()
             await self._dispatch(sleeper)
         except BaseException as error:

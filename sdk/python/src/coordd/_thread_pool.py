@@ -68,7 +68,8 @@ class Pool(BasePool):
         pool with a warm-up needs a longer timeout.
 
         It only starts the hand-over, and returns False, if it is called from work, load, save,
-        healthy or a block of serve, or from a signal handler that has interrupted those or run.
+        healthy or a block of serve, or from a signal handler that has interrupted those or a run
+        with a save.
         """
         hand_over = self._begin_leave(timeout)
         poll(hand_over.is_over)

@@ -39,6 +39,7 @@ ONE_PROCESS = (
 _BUSY = "if many partitions are busy, they can delay its renewals; use fewer, or a longer ttl"
 _NO_MEMBER = "the worker is no member any more"
 _SILENCE_SECONDS = 5.0  # after which it asks, because a node that has stopped sends no push
+_REFUSED_SECONDS = 10.0  # for which a refused leave is repeated
 _STUCK_SECONDS = 30.0  # for which work may outlast its membership
 
 type Function = Callable[..., object]
@@ -83,7 +84,7 @@ class Worker(Call, Owner):
         self.new_grants: deque[Grant] = deque(maxlen=None if options.work or options.load else 0)
         self.due_saves: deque[Grant] = deque()
         self.watchers: set[Callable[[], None]] = set()  # are woken for those, and at the end
-        self.runners: set[int] = set()  # run's thread, and the threads or tasks of health checks
+        self.runners: set[int] = set()  # of health checks, and run's thread if it starts saves
         self.has_timed_out = False  # a leave or a close has given up waiting
         self.assignment: Assignment | None = None
         self.error: Exception | None = None
@@ -98,6 +99,7 @@ class Worker(Call, Owner):
         self._has_synced = False  # so the settings were right, and a refusal may be temporary
         self._is_told_to_leave = False  # by the caller, who does not wait for the engine
         self._is_leaving = self._is_stuck = False
+        self._give_up_at = math.inf  # is finite while the cluster refuses the leave
         # These describe the last membership.
         self._incarnation = ""
         self._takeover: Command = ()
@@ -328,6 +330,7 @@ class Worker(Call, Owner):
     def _on_synced(self, reply: Reply) -> None:
         assert self.assignment
         self._has_synced, self._failures, self._warning = True, 0, ""
+        self._give_up_at = math.inf
         if reply["state"] in ("leaving", "left") and not self._is_leaving:
             self.error = self._evicted()
             self.on_locker_closed()
@@ -353,6 +356,16 @@ class Worker(Call, Owner):
         else:
             self.warn(f"will repeat {command}: {error}", error.code)
         self._pause()
+        if self._is_leaving and self.assignment:
+            self._on_leave_refused(self.assignment)
+
+    def _on_leave_refused(self, assignment: Assignment) -> None:
+        """The renewals may still succeed, so nothing else would end the worker."""
+        self._give_up_at = min(self._give_up_at, _time.now() + _REFUSED_SECONDS)
+        if _time.now() >= self._give_up_at:
+            assignment.move_all()
+            if not assignment.grants:
+                self._end(None)
 
     def _on_health(self, former: str | None) -> None:
         illness = self._health.illness
