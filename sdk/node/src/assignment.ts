@@ -70,10 +70,12 @@ export class Assignment implements PartitionHost {
 
   /** The cluster drains in rounds, each as long as a step, which is too slow for a shutdown. */
   moveAllSoon(): void {
-    this.#moveAll ??= this.engine.loop.after(MOVE_ALL_MS, () => {
-      this.#movesAll = true;
-      for (const partition of this.#running) this.#move(partition);
-    });
+    this.#moveAll ??= this.engine.loop.after(MOVE_ALL_MS, () => this.moveAll());
+  }
+
+  moveAll(): void {
+    this.#movesAll = true;
+    for (const partition of this.#running) this.#move(partition);
   }
 
   loseAll(reason: string): void {

@@ -32,6 +32,15 @@ export function isCalledBy(worker: object): boolean {
   return userCalls.getStore()?.some((call) => call.isRunning && call.worker === worker) ?? false;
 }
 
+/**
+ * Reports whether a function or a block awaits the caller, which must have just resumed from an
+ * `await`. Its stack trace then lists the async functions that wait for it. A context cannot tell,
+ * because timers and event handlers inherit it. A very deep or minified stack gives false.
+ */
+export function isAwaitedByWorker(): boolean {
+  return /\b(callInWorker|OwnedPartition\.serve)\b/.test(String(new Error().stack));
+}
+
 /** Calls a function of a worker in the context of its `run`. */
 export async function callInWorker<T>(
   worker: { readonly context: Context },

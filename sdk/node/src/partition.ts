@@ -28,6 +28,7 @@ export interface PartitionFunctions {
 /** What a partition needs from its worker. */
 export interface PartitionUser {
   readonly subject: string;
+  readonly isLeaving: boolean;
   readonly settings: PartitionFunctions & { pool: string };
   /** That of the call of `run`. */
   readonly context: Context;
@@ -156,7 +157,7 @@ export class OwnedPartition {
     if (!work) return;
     // If load has not succeeded, the partition has stopped serving.
     await this.#repeat("the work", work, () => {
-      if (!this.isServing()) return;
+      if (!this.isServing() || this.host.worker.isLeaving) return;
       warn(`the work for ${this.#subject} has returned, and is not repeated`);
     });
   }

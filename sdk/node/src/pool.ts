@@ -20,6 +20,7 @@ export const MAX_PARTITIONS = 65_536;
 const DEFAULT_TTL_MS = 10_000;
 /** Kubernetes kills a process 30 s after SIGTERM by default. */
 const LEAVE_MS = 25_000;
+const BRIEF_WAIT_MS = 2000;
 const LOAD_MS = 5000;
 /** A router that was refused gives its error for this long, so that each call does not ask. */
 const FAILURE_MS = 1000;
@@ -101,6 +102,11 @@ export class LockerPool implements Pool {
     const worker = this.#worker;
     if (!worker || worker === this.#overdue || (await this.#waitForEnd(worker, LEAVE_MS))) return;
     warn(`close has stopped waiting for ${worker.subject}, whose work has not ended`);
+  }
+
+  /** It is for a caller that the worker may be waiting for. */
+  async waitBriefly(): Promise<void> {
+    await this.#worker?.waitForEnd(BRIEF_WAIT_MS);
   }
 
   async serve<T>(

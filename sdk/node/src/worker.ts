@@ -29,6 +29,8 @@ import { inform, warn } from "./warn.js";
 const SILENCE_MS = 5000;
 /** Work that outlasts its membership by this time fails the worker. */
 const STUCK_MS = 30_000;
+/** A leave that the cluster refuses is repeated for this long. */
+const REFUSED_MS = 10_000;
 /** After this long without a join, the worker says why. */
 const SLOW_JOIN_MS = 10_000;
 
@@ -93,6 +95,8 @@ export class Worker implements Call, Owner, Subscriber, PartitionUser {
   #hasSynced = false;
   #failures = 0;
   #lastRefusal = "";
+  /** It is finite while the cluster refuses the leave. */
+  #giveUpAt = Infinity;
   #refusedRenewal: ReplyError | undefined;
   #error: CoorddError | undefined;
   #hasSettled = false;
@@ -282,6 +286,7 @@ export class Worker implements Call, Owner, Subscriber, PartitionUser {
   #onSynced(reply: Reply): void {
     const membership = this.#membership!;
     [this.#hasSynced, this.#failures, this.#lastRefusal] = [true, 0, ""];
+    this.#giveUpAt = Infinity;
     membership.report.isAnswered = true;
     if (membership.start === "reported") membership.start = "answered";
     const state = text(reply, "state");
@@ -339,6 +344,15 @@ export class Worker implements Call, Owner, Subscriber, PartitionUser {
     }
     this.#lastRefusal = code;
     this.#pause();
+    if (this.isLeaving && this.assignment) this.#onLeaveRefused(this.assignment);
+  }
+
+  /** The renewals may still succeed, so nothing else would end the worker. */
+  #onLeaveRefused(assignment: Assignment): void {
+    this.#giveUpAt = Math.min(this.#giveUpAt, now() + REFUSED_MS);
+    if (now() < this.#giveUpAt) return;
+    assignment.moveAll();
+    if (!assignment.hasWork) this.#end();
   }
 
   #onWorkChanged(): void {

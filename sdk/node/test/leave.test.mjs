@@ -152,6 +152,24 @@ for (const warmupMs of [0n, 30_000n, undefined]) {
   });
 }
 
+test("close in a handler that a function has set up waits for the hand-over", async (t) => {
+  const { locker, pool } = startFake(t);
+  const [stopped, closed] = [t.mock.fn(), Promise.withResolvers()];
+  void pool.run(LASTING, async (part) => {
+    setImmediate(() => locker.close().then(() => closed.resolve(stopped.mock.callCount())));
+    await untilMoving(part);
+    await turns();
+    stopped();
+  });
+  assert.equal(await closed.promise, 1);
+});
+
+test("a function that returns after its own close is not logged", async (t) => {
+  const { locker, pool, warnings } = startFake(t);
+  await pool.run(LASTING, () => void locker.close());
+  assert.deepEqual(warnings(), []);
+});
+
 test("a refusal while leaving is retried", async (t) => {
   const { node, pool } = await startOnNode(t);
   const run = pool.run(LASTING);
@@ -161,6 +179,30 @@ test("a refusal while leaving is retried", async (t) => {
   node.answers["POOL.SYNC"] = (args) => refusals() ?? usual(args);
   assert.deepEqual(await Promise.all([pool.leave(), run]), [true, undefined]);
   assert.equal(node.received("POOL.SYNC").filter((args) => args.includes("LEAVING")).length, 3);
+});
+
+test("a worker whose leave is refused for 10 s saves and ends", onLinux, async (t) => {
+  const sync = (args) =>
+    args.includes("LEAVING") ? new Error("NOPERM no") : { state: "active", owned: [0n, 7n] };
+  const { node, pool, pass } = await startOnNode(t, { "POOL.SYNC": sync });
+  const [save, mayReturn] = [t.mock.fn(), Promise.withResolvers()];
+  let part;
+  const run = watch(pool.run({ ...LASTING, save }, (given) => ((part = given), mayReturn.promise)));
+  const refusal = () => {
+    const count = node.received("POOL.SYNC").length;
+    return until(() => node.received("POOL.SYNC").length > count + 1);
+  };
+  await until(() => part);
+  await pool.leave({ timeoutMs: 0 });
+  await refusal();
+  assert.ok(!part.moving.aborted);
+  await pass(10_000);
+  await until(() => part.moving.aborted);
+  await refusal();
+  assert.deepEqual(node.received("SESSION.CLOSE"), []);
+  mayReturn.resolve();
+  await until(() => "value" in run);
+  assert.deepEqual([save.mock.callCount(), node.received("SESSION.CLOSE").length], [1, 1]);
 });
 
 for (const [count, list] of [
