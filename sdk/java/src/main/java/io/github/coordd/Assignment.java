@@ -12,8 +12,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * The partitions of one membership, and its reports about them. Any thread may call {@link #get}
- * and {@link #isUsedBy}. The other methods run on the engine's thread.
+ * The partitions of one membership, and its reports about them. Any thread may call {@link #get},
+ * {@link #isUsedBy} and {@link #isHeldOnlyByExit}. The other methods run on the engine's thread.
  */
 final class Assignment {
   private static final long PACED_LEAVE_MS = 2000;
@@ -50,7 +50,7 @@ final class Assignment {
     this.onAssigned = onAssigned;
     this.onStopped = onStopped;
     overdueTimer = engine.loop.new Timer(this::logOverdue);
-    leaveTimer = engine.loop.new Timer(() -> owned.values().forEach(this::move));
+    leaveTimer = engine.loop.new Timer(this::moveAll);
   }
 
   /** Returns null if the partition is not owned. */
@@ -60,6 +60,10 @@ final class Assignment {
 
   boolean isUsedBy(Thread thread) {
     return owned.values().stream().anyMatch(one -> one.isUsedBy(thread));
+  }
+
+  boolean isHeldOnlyByExit() {
+    return !owned.isEmpty() && owned.values().stream().allMatch(Ownership::isHeldByExit);
   }
 
   boolean isEmpty() {
@@ -102,6 +106,10 @@ final class Assignment {
       leaveTimer.set(hasNoWarmUp && !owned.isEmpty() ? moveAllAt : Loop.NEVER);
     }
     return hasNewRelease;
+  }
+
+  void moveAll() {
+    owned.values().forEach(this::move);
   }
 
   void loseAll(String reason) {

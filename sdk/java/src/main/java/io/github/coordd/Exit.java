@@ -1,5 +1,6 @@
 package io.github.coordd;
 
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -46,6 +47,12 @@ final class Exit {
     } catch (IllegalStateException _) {
       return true;
     }
+  }
+
+  /** Reports whether the thread is inside {@code System.exit}, which waits for the hooks. */
+  static boolean isCalledBy(Thread thread) {
+    return Arrays.stream(thread.getStackTrace()).anyMatch(frame ->
+        frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
   }
 
   private static synchronized void finished(CompletableFuture<?> result) {

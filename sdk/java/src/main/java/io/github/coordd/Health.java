@@ -7,6 +7,7 @@ import java.nio.CharBuffer;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +26,7 @@ final class Health implements Runnable {
 
   private static final int MAX_ABANDONED = 3;
   private static final int MAX_REASON_BYTES = 256;
+  private static final long START_MS = 200;
 
   private final Callable<Boolean> check;
   private final Consumer<String> onChange;
@@ -67,7 +69,9 @@ final class Health implements Runnable {
   }
 
   private String call() throws InterruptedException {
+    var begun = new CountDownLatch(1);
     var result = new FutureTask<>(() -> {
+      begun.countDown();
       calls.add(Thread.currentThread());
       try {
         return check.call();
@@ -75,8 +79,13 @@ final class Health implements Runnable {
         calls.remove(Thread.currentThread());
       }
     });
-    Threads.startPlatform("coordd-health-check", result);
     try {
+      // An interrupt ends a read from a socket only on a virtual thread, but that gets no turn
+      // while other virtual threads compute. The task runs on the thread that reaches it first.
+      Threads.startVirtual("coordd-health-check", result);
+      if (!begun.await(START_MS, TimeUnit.MILLISECONDS)) {
+        Threads.startPlatform("coordd-health-check", result);
+      }
       return Boolean.TRUE.equals(result.get(times.timeoutMs, TimeUnit.MILLISECONDS))
           ? "" : "the health check has returned false";
     } catch (ExecutionException e) {

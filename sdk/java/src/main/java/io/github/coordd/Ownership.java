@@ -83,6 +83,11 @@ final class Ownership {
     return threads.containsValue(thread);
   }
 
+  /** Reports whether a user has called {@code System.exit}, and so will never end. */
+  boolean isHeldByExit() {
+    return threads.values().stream().anyMatch(Exit::isCalledBy);
+  }
+
   /** Waits until the partition must move, and the caller is its only user. */
   void awaitOtherUsers() throws InterruptedException {
     lastUser.await();

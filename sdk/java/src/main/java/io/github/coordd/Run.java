@@ -15,6 +15,7 @@ final class Run {
   /** Larger pools get virtual threads, because one worker may own all partitions. */
   static final int MAX_PLATFORM_THREADS = 256;
 
+  private static final long POLL_MS = 200;
   private static final Runnable END = () -> {};
 
   final WorkerOptions options;
@@ -80,7 +81,11 @@ final class Run {
   }
 
   boolean hasStarted() {
-    return !isLeaving && !engine.isClosed && worker.isStarted();
+    return !isToldToLeave() && worker.isStarted();
+  }
+
+  private boolean isToldToLeave() {
+    return isLeaving || engine.isClosed;
   }
 
   /** Reports whether the worker has left within the time. */
@@ -115,7 +120,14 @@ final class Run {
   }
 
   private boolean awaitEnd(long timeoutMs) {
-    Waits.uninterruptibly(returned, timeoutMs);
+    // Work that has called System.exit waits for the shutdown hook that is waiting here. The last
+    // round gives the releases of the other partitions time to reach the cluster.
+    long until = System.nanoTime() / 1_000_000 + timeoutMs;
+    for (boolean isLast = false; !isLast; ) {
+      long leftMs = until - System.nanoTime() / 1_000_000;
+      isLast = leftMs <= POLL_MS || Exit.isRunningHooks() && worker.isHeldOnlyByExit();
+      isLast |= Waits.uninterruptibly(returned, Math.min(leftMs, POLL_MS));
+    }
     if (!worker.hasEnded) {
       hasTimedOut = true;
       return false;
@@ -128,7 +140,7 @@ final class Run {
       ownership.setState(null);
     }
     if ((work != null || options.load != null || options.save != null) && ownership.enter()) {
-      tasks.add(new Runner(ownership, options, work));
+      tasks.add(new Runner(ownership, options, work, this::isToldToLeave));
     }
   }
 }

@@ -1,10 +1,13 @@
 package io.github.coordd;
 
+import java.util.function.BooleanSupplier;
+
 /**
  * Calls the load, the function and the save of one partition, on a thread of its own. Each of them
  * may be null.
  */
-record Runner(Ownership ownership, WorkerOptions options, Partition.Work work) implements Runnable {
+record Runner(Ownership ownership, WorkerOptions options, Partition.Work work,
+    BooleanSupplier isLeaving) implements Runnable {
   private static final long FIRST_PAUSE_MS = 100;
   private static final long MAX_PAUSE_MS = 10_000;
   private static final long MAX_RECOVERY_MS = 120_000;
@@ -19,7 +22,8 @@ record Runner(Ownership ownership, WorkerOptions options, Partition.Work work) i
           && !repeat("the load", part -> ownership.setState(options.load.load(part)))) {
         return;
       }
-      if (work != null && repeat("the work", work) && !isMovingAfter(0)) {
+      if (work != null && repeat("the work", work) && !isMovingAfter(0)
+          && !isLeaving.getAsBoolean()) {
         Log.warnNow(
             "the work for '" + ownership.name + "' has returned early, and is not run again", null);
       }

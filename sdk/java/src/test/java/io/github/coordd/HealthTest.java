@@ -6,6 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -63,6 +66,19 @@ class HealthTest {
     assertFalse(changes.take().endsWith("call 1"));
     awaitCalls(3);
     assertNull(changes.poll());
+  }
+
+  @Test
+  void checksThatHangOnSocketsAreEnded() throws Exception {
+    try (var silent = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+      start(200, () -> {
+        try (var socket = new Socket(silent.getInetAddress(), silent.getLocalPort())) {
+          return calls.incrementAndGet() > 3 || socket.getInputStream().read() >= 0;
+        }
+      });
+      assertTrue(changes.take().contains("no result"));
+      assertEquals("", changes.take());
+    }
   }
 
   @Test

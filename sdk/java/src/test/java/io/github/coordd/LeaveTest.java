@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -142,13 +143,44 @@ class LeaveTest {
   /** The JDK's logging is reset by a shutdown hook of its own. */
   @Test
   void handOverInShutdownHookIsLogged() throws Exception {
-    Process process = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java")
-        .toString(), "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
-        Exiting.class.getName()).start();
+    Process process = start(Exiting.class);
     String errors = process.errorReader().readAllAsString();
     assertEquals("", process.inputReader().readAllAsString());
     for (String text : List.of("has joined", "starts to leave", "the save fails", "has left")) {
       assertTrue(errors.contains(text), errors);
+    }
+  }
+
+  @Test
+  void shutdownHookWaitsForAllWorkButThatWhichExits() throws Exception {
+    Process process = start(ExitingInWork.class);
+    assertEquals(3, process.waitFor());
+    assertEquals("stopped", process.inputReader().readLine());
+  }
+
+  private static Process start(Class<?> program) throws IOException {
+    return new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), program.getName())
+        .start();
+  }
+
+  static final class ExitingInWork {
+    static void main() throws InterruptedException {
+      var locker = new FakeLocker();
+      locker.assign("p", 0);
+      locker.assign("p", 1);
+      Runtime.getRuntime().addShutdownHook(new Thread(locker::close));
+      var otherHasBegun = new CompletableFuture<Void>();
+      locker.pool("p", 2).run(WorkerOptions.of("w"), part -> {
+        if (part.number() == 0) {
+          otherHasBegun.join();
+          System.exit(3);
+        }
+        otherHasBegun.complete(null);
+        part.waitMoving(Duration.ofMinutes(1));
+        Thread.sleep(600);
+        System.out.println("stopped");
+      });
     }
   }
 

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -146,6 +147,41 @@ class WorkerTest {
     assertTrue(message.contains(": 0, 1, 2,") && message.endsWith(" 15 and 4 more"), message);
     pass(1999);
     assertEquals(1, messagesWith("still waits").size());
+  }
+
+  @Test
+  void workerWhoseLeaveIsRefusedForTenSecondsEndsAfterItsWork() throws Exception {
+    FakeNode.background(() -> {
+      pool.run(WorkerOptions.of("w").withTtl(Duration.ofHours(1)), part -> {
+        started.add(part);
+        mayReturn.join();
+      });
+      return null;
+    });
+    final Partition part = started.take();
+    node.replies.put("POOL.SYNC", () -> "-NOPERM no\r\n");
+    assertFalse(pool.leave(ZERO));
+    awaitMessage("repeats POOL.SYNC");
+    pass(9999);
+    assertFalse(part.waitMoving(ZERO));
+    while (!part.waitMoving(ZERO)) {
+      pass(1000);
+      Thread.sleep(5);
+    }
+    part.check();
+    assertTrue(node.requests.stream().noneMatch(request -> request.contains("SESSION.CLOSE")));
+    mayReturn.complete(null);
+    assertTrue(pool.leave());
+  }
+
+  @Test
+  void functionThatReturnsDuringLeaveIsNotLogged() throws Exception {
+    runAndLeave();
+    mayReturn.complete(null);
+    while (!pool.run.worker.get(PARTITIONS - 1).threads.isEmpty()) {
+      Thread.sleep(5);
+    }
+    assertEquals(List.of(), messagesWith("returned early"));
   }
 
   @Test
