@@ -51,8 +51,15 @@ func TestWorkerThatFailsTwiceLogsItsWait(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		var failing atomic.Bool
 		var logged syncLog
-		worker := join(t, pool(), client.WorkerConfig{
-			ID: "flapping", Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+		var worker *client.Worker
+		callsWorker := &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			if a.Key == "remaining" && len(worker.Owned()) > 0 {
+				t.Error("the waiting worker has partitions")
+			}
+			return a
+		}}
+		worker = join(t, pool(), client.WorkerConfig{
+			ID: "flapping", Logger: slog.New(slog.NewTextHandler(&logged, callsWorker)),
 			Healthy: func(context.Context) error {
 				if failing.Load() {
 					return errors.New("no database")

@@ -168,9 +168,15 @@ func (w *Worker) send(ctx context.Context, s *Session, request membership.Reques
 
 // take passes the result of a request to the state, and carries out what follows from it.
 func (w *Worker) take(result exchange) error {
+	f := wire.FieldsOf(result.answer)
+	// The user's logger may block or call the worker, so it runs without the lock.
+	if wait := f.Duration("wait_ms"); wait > 0 {
+		w.log.waiting(slog.LevelWarn,
+			"waiting for a share, because this worker or the one it replaces has failed repeatedly",
+			"remaining", wait.Round(time.Second))
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := wire.FieldsOf(result.answer)
 	switch {
 	case result.err != nil:
 		w.state.Failed(Definite(result.err))
@@ -185,11 +191,6 @@ func (w *Worker) take(result exchange) error {
 	}
 	w.act(actions)
 	w.setReportInterval(f.Duration("report_ms"))
-	if wait := f.Duration("wait_ms"); wait > 0 {
-		w.log.waiting(slog.LevelWarn,
-			"waiting for a share, because this worker or the one it replaces has failed repeatedly",
-			"remaining", wait.Round(time.Second))
-	}
 	return nil
 }
 
