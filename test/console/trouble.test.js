@@ -125,7 +125,7 @@ test('users sign in, and only operators take locks away', async () => {
       assert.ok(await force.isDisabled(), 'a user who is no operator');
       await page.getByRole('button', { name: 'Sign out' }).click();
       await signIn(page, 'ops', 'geheim-ü');
-      await page.getByRole('link', { name: 'job' }).first().click();
+      await page.getByRole('link', { name: 'job', exact: true }).first().click();
       await force.waitFor();
       assert.ok(await force.isEnabled(), 'an operator');
       const kept = await page.evaluate(() => [localStorage.length, sessionStorage.length,
