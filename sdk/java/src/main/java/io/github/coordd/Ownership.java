@@ -130,9 +130,6 @@ final class Ownership {
   }
 
   boolean waitMoving(long timeoutMs) throws InterruptedException {
-    if (timeoutMs == 0 && Thread.currentThread().isVirtual()) {
-      Thread.yield(); // Nothing preempts a virtual thread that computes.
-    }
     long now = clock.exactNow();
     long end = now + timeoutMs;
     // It also wakes at the deadline, so that the loss does not depend on the engine's thread.
