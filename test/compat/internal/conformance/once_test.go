@@ -30,7 +30,8 @@ func TestOnceMarksAreSharedBetweenInterfaces(t *testing.T) {
 func TestOnceRepeatsTheWorkOfACrashedRunner(t *testing.T) {
 	each(t, func(r *run) {
 		l, w := r.locker(), r.ownWorker()
-		r.locker().once(r.name, "1", fields{"ttl_ms": shortTTL}).entered()
+		// A call without a wait leaves a new process little time to connect.
+		r.locker().once(r.name, "1", briefly, fields{"ttl_ms": shortTTL}).entered()
 		w.Kill()
 		r.eventually("another instance runs the tick", func() bool {
 			e := l.expect("once", l.once(r.name, "1", fields{"work_ms": 0}).await("left"), ok)
