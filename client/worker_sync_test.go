@@ -111,10 +111,10 @@ func TestRunReportsFunctionsThatKeepFailing(t *testing.T) {
 		}
 		go func() { _ = w.pool.Run(t.Context(), w.config, work) }()
 		wantReportsAfter(t, 3*time.Second, reports, "REPORT 1 STARTED FAILING 2")
-		// This cluster stores no report, so the worker repeats it until the functions have recovered.
+		// An answered report is not repeated, and the recovery of the functions is reported.
 		time.Sleep(time.Minute)
 		got := reports.read()
-		if strings.Count(got, "FAILING") < 2 || !strings.HasSuffix(got, "STARTED") {
+		if strings.Count(got, "FAILING 2") != 1 || !strings.HasSuffix(got, "STARTED") {
 			t.Errorf("the worker reported %q", got)
 		}
 	})
