@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/internal/testkit/testsize"
@@ -92,6 +93,29 @@ func TestCostOfCrashLoopsInThirdOfPool(t *testing.T) {
 					t.Errorf("%d loops of %d ms, %s: %.1f%% were unserved", loops, lifetime, kind, got)
 				}
 			}
+		}
+	}
+}
+
+// A new worker can take the count of a crash loop with new IDs. That loop then begins again with a
+// first failure, which also ends the wait of the other.
+func TestCostOfScalingOutBesideCrashLoops(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	for delay := int64(0); delay < 12*second; delay += 2 * second {
+		f := newFleet(t, NewestVersion, 4, unit{})
+		f.addLoops(2, unit{newIDs: true}, 12*second)
+		f.run(3*minute + delay)
+		f.unserved = nil
+		added := []*unit{f.add(unit{}), f.add(unit{}), f.add(unit{}), f.add(unit{})}
+		f.run(3 * second)
+		waiting := len(slices.DeleteFunc(added, func(u *unit) bool { return f.owned(u) > 0 }))
+		f.run(5 * minute)
+		first, later := f.percent(0, 2*minute), f.percent(2*minute, 5*minute)
+		t.Logf("after %d ms: %d waited; %.1f%% and then %.1f%%", delay, waiting, first, later)
+		if waiting > 2 || first > 6 || later > 0 {
+			t.Errorf("after %d ms: %d new workers waited, and %.1f%% and then %.1f%% were unserved",
+				delay, waiting, first, later)
 		}
 	}
 }
