@@ -158,7 +158,7 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 		case unhealthyWorker:
 			m.failAndRecover(ctx)
 		case crashingWorker:
-			if !m.outlastWait(ctx) && a.calmLeft() == 0 {
+			if !m.outlastWait(ctx) {
 				how = "abort"
 			}
 		default:
@@ -169,6 +169,9 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 		}
 		m.part(ctx, how)
 		m.stopServing()
+		if how == "abort" {
+			a.rest(ctx, crashPause)
+		}
 		a.rest(ctx, 200*time.Millisecond)
 	}
 }

@@ -29,6 +29,8 @@ const (
 	crashingWorker = "pool/crashing"
 	// crashPoll is shorter than the debounce, so that the worker can crash before it has a share.
 	crashPoll = poolDebounce / 10
+	// crashPause lets the pool settle. The cluster does not hold a crash loop back in a young pool.
+	crashPause = time.Minute
 
 	// No worker leaves from calmBegin to calmEnd of every calmCycle, so that the pool can settle.
 	calmCycle, calmBegin, calmEnd = 30 * time.Second, 10 * time.Second, 20 * time.Second
