@@ -22,8 +22,9 @@ func TestOperatorsActionsOnPoolsAreEvents(t *testing.T) {
 	}{
 		{command.PoolCreate{Pool: "p", Partitions: 8, Settings: command.PoolSettings{Drain: 100}},
 			"pool_changed created 0 |||"},
-		{command.PoolAlter{Pool: "p", Fields: command.PoolMoves, Settings: command.PoolSettings{Moves: 1}},
-			"pool_changed altered 0 |||"},
+		{command.PoolAlter{
+			Pool: "p", Fields: command.PoolMoves, Settings: command.PoolSettings{Moves: 1},
+		}, "pool_changed altered 0 |||"},
 		{command.PoolAlterWithPolicy{
 			Alter: command.PoolAlter{Pool: "p"}, Fields: command.PolicyWarmup,
 			Policy: command.PoolPolicy{Warmup: minute},

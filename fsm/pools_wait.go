@@ -181,7 +181,9 @@ func (all waits) end(id string, w workerRecord, c conditionRecord) command.Insta
 }
 
 // waitStart returns when a worker joined or recovered.
-func waitStart(w workerRecord, c conditionRecord) command.Instant { return max(w.since, c.recovered) }
+func waitStart(w workerRecord, c conditionRecord) command.Instant {
+	return max(w.since, c.recovered)
+}
 
 // isLeftOut reports whether a worker has no share, and must not get one yet.
 func (p *pool) isLeftOut(id string, w workerRecord) bool {

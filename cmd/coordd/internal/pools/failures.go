@@ -89,7 +89,8 @@ func readFailures(f wire.Fields, now int64) Failures {
 		WaitEndsInMs:  f.Until("wait_until_ms", now).Milliseconds(),
 		SharedFailure: f.Flag("shared_failure"), BasicWorkers: f.Count("basic_workers"),
 		SameAddressWorkers: f.Count("same_address_workers"),
-		Lost:               readLost(f.Maps("lost"), now), LostInOutages: readLost(f.Maps("lost_in_outages"), now),
+		Lost:               readLost(f.Maps("lost"), now),
+		LostInOutages:      readLost(f.Maps("lost_in_outages"), now),
 	}
 	for _, p := range f.Maps("parked_partitions") {
 		failures.ParkedPartitions = append(failures.ParkedPartitions, ParkedPartition{
