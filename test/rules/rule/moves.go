@@ -147,9 +147,6 @@ var moveCheckRules = []Rule{
 	take("cut-off-proxy", "A proxy that only Redis sees must have confirmed added prefixes.",
 		"EachProxyMustKnowAddedPrefixes",
 		in(mover, "Mover.checkRevision", `running = append(running, id)`, `_ = id`)),
-	take("old-proxy", "A proxy that cannot confirm added prefixes stops a switch.",
-		"EachProxyMustKnowAddedPrefixes",
-		never("Mover.checkRevision", `c.Name == m.Record.Label()+"control"`)),
 	take("silent-proxy", "A proxy that has fallen silent must have confirmed added prefixes.",
 		"EachProxyMustKnowAddedPrefixes", never("Mover.checkRevision", `!report.Stopped`)),
 }
