@@ -26,13 +26,7 @@ type counterWorker struct {
 // its successor through an outage of the database and an eviction.
 func (s sample) testCounter(t *testing.T) {
 	t.Cleanup(func() { s.deletePool(t, countersPool) })
-	_, err := s.operator.Do(t.Context(), "COORDD.USERS", "SET", "counter", "on",
-		">only-for-this-test", "resetkeys", "~"+countersPool, "-@all", "+info",
-		"+session.open", "+session.renew", "+session.close",
-		"+pool.create", "+pool.join", "+pool.sync", "+pool.watch", "+pool.table")
-	check(t, err)
-	_, err = s.database.Exec("DELETE FROM counters") // the sample of another language has run
-	check(t, err)
+	s.prepareCounters(t)
 	first := s.startCounter(t)
 	s.awaitShares(t, countersPool, first.address)
 	first.expect(t, "%ff", http.StatusBadRequest, "")
@@ -79,13 +73,24 @@ func (s sample) testCounter(t *testing.T) {
 	second.database.Cut()
 	second.database.Reset()
 	second.expect(t, key, http.StatusServiceUnavailable, "")
-	_, err = s.database.Exec("UPDATE counters SET value = 100 WHERE key = $1", key)
+	_, err := s.database.Exec("UPDATE counters SET value = 100 WHERE key = $1", key)
 	check(t, err)
 	second.database.Mend()
 	second.expectAfterRefusals(t, key, "101")
 
 	check(t, s.operator.Pool(countersPool).Evict(t.Context(), second.address, "a test", false))
 	second.expectExit(t, false, "evicted")
+}
+
+// prepareCounters empties the table, and creates a user with the least permissions.
+func (d *deployment) prepareCounters(t *testing.T) {
+	_, err := d.operator.Do(t.Context(), "COORDD.USERS", "SET", "counter", "on",
+		">only-for-this-test", "resetkeys", "~"+countersPool, "-@all", "+info",
+		"+session.open", "+session.renew", "+session.close",
+		"+pool.create", "+pool.join", "+pool.sync", "+pool.watch", "+pool.table")
+	check(t, err)
+	_, err = d.database.Exec("DELETE FROM counters") // the sample of another language has run
+	check(t, err)
 }
 
 func (s sample) startCounter(t *testing.T) *counterWorker {

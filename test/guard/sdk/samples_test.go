@@ -61,6 +61,7 @@ func (d *deployment) testSamples(t *testing.T) {
 		t.Run("leader", sample{d, dir, java("Leader")}.testLeader)
 		t.Run("relay", sample{d, dir, java("Relay")}.testRelay)
 	})
+	t.Run("counters", d.testCountersTogether)
 }
 
 var lastAccount atomic.Int64
