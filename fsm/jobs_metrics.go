@@ -27,12 +27,13 @@ type JobStat struct {
 func (h *Machine) JobStats(limit int) (stats JobStats) {
 	s := machineOf(h).readFrozen()
 	groups := map[statusClass]*jobGroup{}
+	var inOrder []*jobGroup
 	s.statuses.All(func(key markKey, status jobStatus) bool {
 		class := status.class(key)
 		group := groups[class]
 		if group == nil {
 			group = &jobGroup{class: class}
-			groups[class] = group
+			groups[class], inOrder = group, append(inOrder, group)
 		}
 		if stats.Total++; status.failures > 0 {
 			stats.Failing++
@@ -42,7 +43,7 @@ func (h *Machine) JobStats(limit int) (stats JobStats) {
 		}
 		return true
 	})
-	selectJobs(groups, limit)
+	selectJobs(inOrder, limit)
 	s.statuses.All(func(key markKey, status jobStatus) bool {
 		group := groups[status.class(key)]
 		left := &group.healthy
@@ -76,11 +77,11 @@ type jobService struct {
 
 // servicesOf returns the services of one kind and their total size. The services, and the groups of
 // each, begin with the smallest, in an order that is the same on all nodes.
-func servicesOf(groups map[statusClass]*jobGroup, kind uint8) (services []jobService, total int) {
+func servicesOf(groups []*jobGroup, kind uint8) (services []jobService, total int) {
 	services = make([]jobService, nameGroups)
-	for class, group := range groups {
-		if class.kind == kind {
-			service := &services[class.service]
+	for _, group := range groups {
+		if group.class.kind == kind {
+			service := &services[group.class.service]
 			service.groups, service.size = append(service.groups, group), service.size+group.size()
 			total += group.size()
 		}
@@ -97,7 +98,7 @@ func servicesOf(groups map[statusClass]*jobGroup, kind uint8) (services []jobSer
 // selectJobs reduces the counts to a total of at most limit, in favour of failing jobs. A group of
 // jobs with a single run is taken whole or not at all, because its names keep changing, and each
 // scrape would create new series.
-func selectJobs(groups map[statusClass]*jobGroup, limit int) {
+func selectJobs(groups []*jobGroup, limit int) {
 	single, _ := servicesOf(groups, singleRun)
 	repeated, wanted := servicesOf(groups, repeatedRuns)
 	room := max(limit/singleRunShare, limit-wanted)
