@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { launch, onPage } from './browser.js';
 import { startDev } from './coordd.js';
+import { pipeline } from './redis.js';
 import { hostile, open } from './seed.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -85,7 +86,7 @@ test('a holder without a session stays known after it is forced', async () => {
   });
 });
 
-// Beyond 20 holders, the console reads the list of sessions instead of each one.
+// The console reads up to 20 sessions at each refresh.
 for (const holders of [1, 21]) {
   test(`a lock with ${holders} holders shows that an operator has ended a session`, async () => {
     const name = `shared-by-${holders}`;
@@ -172,5 +173,34 @@ test('events say who has queued', async () => {
       'Left the queue busy .*deploy-7']) {
       await page.getByRole('row', { name: new RegExp(row) }).waitFor();
     }
+  });
+});
+
+test('a lock is refreshed although its sessions cannot be read', async () => {
+  await dev.cli('LOCK.ACQUIRE', 'unread', ...await open(dev.cli, 'reader'), 'SHARED');
+  await visit('locks/unread', async (page) => {
+    await page.getByText('Held by reader').waitFor();
+    await page.route('**/v1/sessions/*', (route) => route.fulfill({ status: 502 }));
+    await dev.cli('LOCK.ACQUIRE', 'unread', ...await open(dev.cli, 'second'), 'SHARED');
+    await page.getByText('Held by 2 holders').waitFor();
+  });
+});
+
+// This test is last, because it leaves many sessions.
+test('an ended session of a holder is found among 5,000 others, without listing them', async () => {
+  await pipeline(dev.nodes[0].redis_address, Array(5000).fill('SESSION.OPEN PX 600000'));
+  let last = '';
+  for (let i = 0; i < 21; i++) {
+    const session = await open(dev.cli, `reader-${i}`);
+    await dev.cli('LOCK.ACQUIRE', 'crowded', ...session, 'SHARED');
+    last = session[1];
+  }
+  await visit('locks/crowded', async (page) => {
+    let lists = 0;
+    page.on('request', (request) => { lists += Number(request.url().includes('/sessions?')); });
+    await page.getByText('Held by 21 holders').waitFor();
+    await dev.cli('SESSION.KILL', last, 'REASON', hostile);
+    await page.getByRole('row', { name: 'reader-20 ' }).getByText(hostile).waitFor();
+    assert.equal(lists, 0);
   });
 });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
 import { checkLayout, launch, onPage, press, signIn, warning } from './browser.js';
-import { commands } from './coordd.js';
+import { commands, coordd } from './coordd.js';
 import { pipeline } from './redis.js';
 import { hostile, startRun } from './seed.js';
 import { startServers } from './servers.js';
@@ -197,4 +197,19 @@ test('among 10,000 jobs, the failing ones are listed, and a filter finds any oth
     await page.getByText(/^11 shown$/).waitFor();
   });
   await visit('jobs', (page) => page.getByText(/^2 shown$/).waitFor(), 'billing', 'two');
+});
+
+test('a job with a period has a mark, which a removal keeps', async () => {
+  await coordd('lock', '--endpoints', server.redis, '--user', 'ops', '--password', 'one',
+    'clean-up', '--period', '24h', '--', 'true');
+  await visit('jobs/clean-up', async (page) => {
+    await detail(page).getByText(/period of 24\sh/).waitFor();
+    assert.doesNotMatch(await detail(page).innerText(), /Stored\s+0/);
+    await press(page, 'Remove job…');
+    await page.getByRole('dialog').getByRole('textbox').fill('retired');
+    await press(page, 'Remove job');
+    const notice = page.locator('#notices').getByText('Removed the job');
+    assert.match(await notice.innerText(), /stays listed/);
+  });
+  assert.equal((await cli('JOB.LIST', 'MATCH', 'clean-up')).jobs.length, 1);
 });

@@ -126,7 +126,7 @@ export class Feed extends EventTarget {
   /** @param {{position: string, events: Event[]}} page */
   take(page) {
     this.after = page.position;
-    const matching = page.events.filter((event) => !isStep(event) && this.matches(event.name));
+    const matching = page.events.filter(({ name }) => this.matches(name));
     if (matching.length > 0) {
       this.events = matching.reverse().concat(this.events).slice(0, kept);
       this.dispatchEvent(new CustomEvent('change'));
@@ -135,11 +135,17 @@ export class Feed extends EventTarget {
   }
 }
 
+const poolReasonsVersion = 17; // the machine version from which a pool's changes have a reason
+
 /**
- * Whether an event only announces a pool's next version, as each step of a hand-over does.
- * @param {Event} event
+ * Omits the events that only announce a pool's next version, as each step of a hand-over does.
+ * Until the upgrade is finalized, a pool's creation and an operator's changes look the same, so
+ * all are kept.
+ * @param {Event[]} events
+ * @param {import('./cluster.js').Cluster} cluster
  */
-const isStep = ({ type, reason }) => type === 'pool_changed' && reason === '';
+export const withoutSteps = (events, { status }) => (status?.machine_version >= poolReasonsVersion
+  ? events.filter(({ type, reason }) => type !== 'pool_changed' || reason !== '') : events);
 
 const given = ['released', 'closed', 'cancelled', 'transferred', 'deleted', 'overwritten'];
 

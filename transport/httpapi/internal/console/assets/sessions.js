@@ -46,3 +46,44 @@ export async function readSessions(ids, signal) {
       (error instanceof Refusal && error.code === 'no_session' ? [] : Promise.reject(error)))));
   return { rows: rows.flat(), complete: true };
 }
+
+/**
+ * Finds out which of some sessions an operator has ended. It reads a few at a time, in turns, and
+ * in the background, so that a slow or failed request does not hold up the page.
+ */
+export class KilledSessions {
+  /** @type {Map<string, string>} the reason or '' by ID, the least recently requested first */
+  #reasons = new Map();
+  #reading = false;
+
+  /**
+   * Returns the operator's reason. It is empty if the session is not known to be ended.
+   * @param {string} id
+   */
+  reason(id) {
+    return this.#reasons.get(id) ?? '';
+  }
+
+  /**
+   * Reads the next of these sessions, and forgets all others. It never fails.
+   * @param {string[]} ids which may be empty or repeated
+   * @param {AbortSignal} signal
+   */
+  async refresh(ids, signal) {
+    if (this.#reading) {
+      return;
+    }
+    this.#reading = true;
+    const wanted = new Set(ids.filter(Boolean));
+    const added = [...wanted].filter((id) => !this.#reasons.has(id));
+    const known = [...this.#reasons.keys()].filter((id) => wanted.has(id));
+    this.#reasons = new Map([...added, ...known].map((id) => [id, this.reason(id)]));
+    for (const id of [...this.#reasons.keys()].slice(0, maxSingleReads)) {
+      const session = await get(path`sessions/${id}`, {}, signal).catch(() => undefined);
+      const reason = session?.killed ?? this.reason(id);
+      this.#reasons.delete(id);
+      this.#reasons.set(id, reason);
+    }
+    this.#reading = false;
+  }
+}

@@ -1,7 +1,7 @@
 // What happens, as it happens.
 
 import { el, show } from '../dom.js';
-import { eventHolder, eventWord, Feed, isLoss, poolWord } from '../feed.js';
+import { eventHolder, eventWord, Feed, isLoss, poolWord, withoutSteps } from '../feed.js';
 import { restoreFilters } from '../filters.js';
 import { count, plain, reasonText } from '../format.js';
 import { timeText } from '../history.js';
@@ -12,10 +12,10 @@ const most = 300; // events drawn
 const typing = 250;
 
 /**
- * @param {import('../cluster.js').Cluster} _cluster
+ * @param {import('../cluster.js').Cluster} cluster
  * @param {URLSearchParams} query
  */
-export function events(_cluster, query) {
+export function events(cluster, query) {
   const controller = new AbortController();
   const search = /** @type {HTMLInputElement} */ (el('input', {
     type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name',
@@ -35,7 +35,7 @@ export function events(_cluster, query) {
   let reading = new AbortController();
   const draw = () => {
     if (!paused.checked) {
-      show(body, ...page(feed, losses.checked));
+      show(body, ...page(cluster, feed, losses.checked));
     }
   };
   const begin = () => {
@@ -53,6 +53,7 @@ export function events(_cluster, query) {
   });
   losses.addEventListener('change', begin);
   paused.addEventListener('change', draw);
+  cluster.addEventListener('change', draw, { signal: controller.signal });
   begin();
   controller.signal.addEventListener('abort', () => {
     clearTimeout(timer);
@@ -62,11 +63,12 @@ export function events(_cluster, query) {
 }
 
 /**
+ * @param {import('../cluster.js').Cluster} cluster
  * @param {Feed} feed
  * @param {boolean} losses
  */
-function page(feed, losses) {
-  const all = feed.events;
+function page(cluster, feed, losses) {
+  const all = withoutSteps(feed.events, cluster);
   return [
     feed.freshness.note(),
     feed.gaps !== '' && note(feed.gaps),

@@ -10,7 +10,9 @@ import {
 } from '../format.js';
 import { historySections, timeText } from '../history.js';
 import { lockPath } from '../holders.js';
-import { failuresText, jobState, outcomeOf, readJob, stateLabel, tickText } from '../jobs.js';
+import {
+  failuresText, jobState, outcomeOf, readJob, recordsFailures, stateLabel, tickText,
+} from '../jobs.js';
 import { ambiguityNote } from '../names.js';
 import { facts, note, section } from '../table.js';
 import { watched } from '../watched.js';
@@ -35,8 +37,7 @@ export function job(cluster, name, into, signal) {
   };
   const seen = watched(into, signal, load, ({ info, history }) => [
     el('h2', { class: 'name' }, nameText(name)),
-    el('p', { class: 'lead' },
-      info ? summary(info) : 'There is no such job. It may have been removed.'),
+    el('p', { class: 'lead' }, info ? summary(info) : absence(cluster)),
     ambiguityNote(name),
     ...(info ? [...status(info), buttons(cluster, info), ...historySections(history, [])] : []),
   ]);
@@ -47,6 +48,11 @@ export function job(cluster, name, into, signal) {
     },
   });
 }
+
+/** @param {Cluster} cluster */
+const absence = (cluster) => (recordsFailures(cluster)
+  ? 'There is no such job. It may have been removed.'
+  : 'No success is recorded. Failures are not recorded until the upgrade is finalized.');
 
 /** @param {Job} info */
 function summary(info) {
@@ -85,8 +91,10 @@ function status(info) {
     success && section('h3', 'Last success', facts(runFacts(success))),
     skip && section('h3', 'Last skipped call', facts([['Time', timeText(skip.at_unix_ms)],
       ['Reason', skipReasons[skip.reason] ?? plain(skip.reason)]])),
-    section('h3', 'Marks', facts([['Stored', count(info.marks)], ['Room reserved for',
-      !!info.reservations && counted(info.reservations, 'lost run')]])),
+    // The node does not count the mark of a period.
+    (!info.period_ms || info.marks > 0 || !!info.reservations) &&
+      section('h3', 'Marks', facts([['Stored', count(info.marks)], ['Room reserved for',
+        !!info.reservations && counted(info.reservations, 'lost run')]])),
   ];
 }
 
@@ -127,6 +135,7 @@ const remove = (name) => perform({
     }
     const left = await readJob(name).catch(() => undefined);
     return `Removed the job ${shortName(name)}.` +
-      (left?.marks || left?.reservations ? ' It stays listed until its marks expire.' : '');
+      (left?.marks || left?.reservations || left?.period_ms
+        ? ' It stays listed until its marks expire.' : '');
   },
 });

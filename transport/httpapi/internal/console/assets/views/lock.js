@@ -1,6 +1,6 @@
 // One lock: its holders, its queue and its history.
 
-import { get, isForbidden, path } from '../api.js';
+import { get, path } from '../api.js';
 import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { count, counted, databases, nameText, plain } from '../format.js';
@@ -11,7 +11,7 @@ import {
 } from '../holders.js';
 import { jobPath } from '../jobs.js';
 import { ambiguityNote, isAmbiguous } from '../names.js';
-import { readSessions } from '../sessions.js';
+import { KilledSessions } from '../sessions.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
 import { canForce, forceUnlock, otherNames } from './force.js';
@@ -27,17 +27,21 @@ import { canForce, forceUnlock, otherNames } from './force.js';
  * @param {AbortSignal} signal
  */
 export function lock(cluster, name, into, signal) {
+  const killed = new KilledSessions();
   const load = async () => {
     const [info, history] = await Promise.all([
       get(path`locks/${name}/inspect`, {}, signal), get(path`locks/${name}/history`, {}, signal),
     ]);
     heard(info.now_unix_ms ? info : history);
-    await completeHolders(info.holders, history.history, signal);
+    /** @type {Party[]} */
+    const parties = info.holders;
+    killed.refresh(parties.filter(({ kept }) => !kept).map(({ session }) => session), signal);
     return { info, history };
   };
   /** @type {Lock} */
   let shown;
   const seen = watched(into, signal, load, ({ info, history }) => {
+    completeHolders(info.holders, history.history, killed);
     shown = info;
     return page(cluster, name, info, history);
   });
@@ -54,16 +58,12 @@ export function lock(cluster, name, into, signal) {
  * whether an operator has ended a holder's session.
  * @param {Party[]} holders
  * @param {import('../types.js').Hold[]} history
- * @param {AbortSignal} signal
+ * @param {KilledSessions} killed
  */
-async function completeHolders(holders, history, signal) {
-  const live = holders.filter(({ kept }) => !kept);
-  // A user who may not read sessions can still see the lock.
-  const { rows } = await readSessions(live.map(({ session }) => session), signal)
-    .catch((error) => (isForbidden(error) ? { rows: [] } : Promise.reject(error)));
+function completeHolders(holders, history, killed) {
   for (const holder of holders) {
     holder.origin ??= history.find(({ waiter }) => waiter === holder.waiter)?.origin;
-    holder.killed = !holder.kept && rows.find(({ session }) => session === holder.session)?.killed;
+    holder.killed = !holder.kept && killed.reason(holder.session);
   }
 }
 
