@@ -87,7 +87,8 @@ const (
 	long  = 30 * time.Second
 )
 
-// How many seeds make a run at most: enough for bugs that most plays meet, and for those that need a rare moment.
+// How many seeds make a run at most: enough for bugs that most runs meet, and for those that need a
+// rare moment.
 const (
 	few  = 60
 	many = 200
