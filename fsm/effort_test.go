@@ -11,14 +11,15 @@ import (
 	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
-// worstCaseRules are the versions at which the worst cases run: the first one that bounds work, and
-// the newest.
+// worstCaseRules are the versions at which the worst cases run: the first one that bounds work, the
+// one that nodes of the last release share with this build, and the newest.
 var worstCaseRules = []struct {
 	version uint32
 	budget  effort
 	pinned  string
 }{
 	{7, effortBudgetV7, "testdata/efforts.txt"},
+	{16, effortBudget, "testdata/efforts16.txt"},
 	{NewestVersion, effortBudget, "testdata/efforts_newest.txt"},
 }
 
