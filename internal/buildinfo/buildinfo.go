@@ -9,7 +9,7 @@ import (
 
 // Version is the release that this source is or will become. It stands here because a clone may
 // have no tags. deploy/release reads it, and the Helm charts and CHANGELOG.md repeat it.
-const Version = "0.15.0"
+const Version = "0.16.0"
 
 const modulePath = "github.com/coordd/coordd"
 

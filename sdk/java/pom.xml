@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.coordd</groupId>
   <artifactId>coordd</artifactId>
-  <version>0.15.0</version>
+  <version>0.16.0</version>
   <name>coordd</name>
   <description>Locks, scheduled jobs and worker pools, from a coordd cluster.</description>
   <licenses>
