@@ -72,11 +72,6 @@ func poolsFlags(set *flag.FlagSet, plan *run.Plan) (adaptToExternal func() error
 	set.DurationVar(&plan.Pool.EarlyEnd, "early", plan.Pool.EarlyEnd, "the same as --early-end")
 	gossip := set.String("gossip", "ok", "what becomes of the gossip between nodes: ok, cut "+
 		"(adds the nemesis gossip-only) or rogue (adds rogue-gossip)")
-	const without = "without effect; it stays for scripts that give it"
-	set.Bool("duplicate-worker", false, without)
-	set.Int("lookups", 0, without)
-	set.Int("requests", 0, without)
-	set.Duration("election-timeout", 0, without)
 	return func() error {
 		switch *gossip {
 		case "ok":
