@@ -50,7 +50,9 @@ type queue struct {
 }
 
 // changingFields are the fields of replies that depend on the time, or on a restart.
-var changingFields = []string{"now_ms", "remaining_ms", "held_ms", "deadline_ms", "position"}
+var changingFields = []string{
+	"now_ms", "now_unix_ms", "remaining_ms", "held_ms", "deadline_ms", "position",
+}
 
 // plain converts a reply to values that survive JSON unchanged. It keeps only the code of an
 // error, because texts for people may change.

@@ -46,6 +46,10 @@ func (w *workload) write(prefix string) error {
 		w.jobs(holder)
 		w.failingPool()
 	}
+	if w.version >= 17 {
+		w.jobOutcomes(holder)
+		w.workerFailures()
+	}
 	return w.err
 }
 
@@ -189,6 +193,44 @@ func (w *workload) failingPool() {
 	w.do("POOL.SYNC " + first + " BASIC REPORT 2 STARTED UNHEALTHY no-database FAILING 3")
 	w.do("POOL.PARK $outbox 5 REASON bad-record")
 	w.queries(operator, "POOL.SYNC "+first, "POOL.SYNC "+waiting, "POOL.INFO $outbox")
+}
+
+// jobOutcomes leaves a job whose last runs have failed and were lost, and a run that is marked and
+// still holds its lock.
+func (w *workload) jobOutcomes(session string) {
+	run := func(job, tick string) (token string) {
+		return field(w.do("LOCK.ACQUIRE "+job+" OWNER a TICK "+tick+session), "token")
+	}
+	w.do("JOB.DONE $export " + run("$export", "1") + " TICK 1" + session + " OWNER a")
+	w.do("LOCK.RELEASE $export " + run("$export", "2") + session + " OWNER a")
+	run("$export", "3")
+	w.do("LOCK.FORCE $export REASON stuck NOW")
+	w.do("JOB.DONE $cleanup " + run("$cleanup", "1") + " TICK 1" + session + " OWNER a HOLD")
+	w.queries(operator, "JOB.LIST MATCH $export", "LOCK.HISTORY $export", "LOCK.INFO $cleanup",
+		"LOCK.INFO $cleanup#once:1")
+}
+
+// workerFailures leaves two failures in a row of one ID, a worker that has a copy of that count,
+// and a death without a replacement.
+func (w *workload) workerFailures() {
+	w.do("POOL.CREATE $mail PARTITIONS 8 DEBOUNCE 0")
+	join := func(worker string) (crash func()) {
+		reply := w.do("SESSION.OPEN" + day)
+		session := field(reply, "session") + " " + field(reply, "secret")
+		w.do("POOL.JOIN $mail " + worker + " SESSION " + session)
+		return func() {
+			w.do("POOL.SYNC $mail " + worker + " SESSION " + session + " REPORT 1 CRASHED")
+			w.do("SESSION.CLOSE " + session)
+			w.do("POOL.ALTER $mail DEBOUNCE 0") // any write makes the pool notice the death
+		}
+	}
+	join("lasting")
+	crashOther := join("other")
+	join("crashing")()
+	join("crashing")()
+	join("replacement")
+	crashOther()
+	w.queries(operator, "POOL.INFO $mail")
 }
 
 func (w *workload) expand(line string) string { return strings.ReplaceAll(line, "$", w.prefix) }
