@@ -11,8 +11,16 @@ import (
 // Client asks a store. The zero Client without an address must not be used.
 type Client struct {
 	Address string
-	http    http.Client
 }
+
+// maxConnections limits the requests that a process has under way. A worker reads thousands of
+// partitions at once, and a connection for each would starve the process of the store, which also
+// relays the traffic between the nodes.
+const maxConnections = 4
+
+var httpClient = &http.Client{Transport: &http.Transport{
+	MaxConnsPerHost: maxConnections, MaxIdleConnsPerHost: maxConnections,
+}}
 
 // Do asks. After an error nobody knows whether the store did what was asked.
 func (c *Client) Do(ctx context.Context, request Request) (Answer, error) {
@@ -25,7 +33,7 @@ func (c *Client) Do(ctx context.Context, request Request) (Answer, error) {
 	if err != nil {
 		return answer, err
 	}
-	response, err := c.http.Do(post)
+	response, err := httpClient.Do(post)
 	if err != nil {
 		return answer, err
 	}

@@ -309,6 +309,9 @@ func (m *membership) takeFresh(turn int) (partition int, found bool) {
 func (m *membership) ownedAfter(last int) (partition int, found bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if len(m.owned) == 0 {
+		return last, false
+	}
 	partitions := m.actor.Pool.Count()
 	for step := range partitions {
 		partition = (last + 1 + step) % partitions
