@@ -85,7 +85,8 @@ func RunJobs(ctx context.Context, env *cli.Env, arguments []string) error {
 	removal, removes := jobRemovals[first]
 	switch {
 	case !removes && len(words) == 2:
-		return cli.UnexpectedOperand(q.Command.Name, words[1])
+		return options.Usagef("coordd jobs has no action %s: give one pattern, or forget or remove "+
+			"with a pattern; see coordd jobs --help", cli.QuoteOperand(first))
 	case !removes && (q.Given("reason") || *yes):
 		return options.Usagef("--reason and --yes are for coordd jobs forget and coordd jobs remove")
 	case !removes:

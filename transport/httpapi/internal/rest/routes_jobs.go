@@ -12,7 +12,8 @@ var (
 		notNull: true, about: "names one run of a job, such as its date"}
 	fPeriod = field{name: "period_ms", in: inBody, kind: number, option: "PERIOD",
 		least: command.MinJobPeriod, most: command.MaxJobPeriod, notNull: true,
-		about: "instead of tick: the shortest time between two runs of a job, in milliseconds"}
+		about: "instead of tick: the job's period in milliseconds; successful calls begin at least " +
+			"half of it apart"}
 	fKeep = field{name: "keep_ms", in: inBody, kind: number, option: "KEEP",
 		least: command.MinJobKeep, most: command.MaxJobKeep,
 		about: "how long the mark of a run lasts, in milliseconds; 26 hours by default"}
