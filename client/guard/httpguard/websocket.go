@@ -11,9 +11,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/coordd/coordd/client/guard"
 )
+
+// webSocketCloseTimeout is how long an upstream may keep a WebSocket open after its client was
+// disconnected. One that only sends does not notice that, and would never close.
+const webSocketCloseTimeout = 30 * time.Second
 
 func isWebSocket(request *http.Request) bool {
 	return strings.EqualFold(request.Header.Get("Upgrade"), "websocket")
@@ -81,7 +86,7 @@ func (g *Guard) proxyWebSocket(
 		if isConn && response.StatusCode == http.StatusSwitchingProtocols {
 			upstream = &upstreamSocket{conn: conn}
 			response.Body = upstream
-			context.AfterFunc(request.Context(), func() { _ = conn.Close() })
+			go closeWhenOverdue(request.Context(), current, conn)
 		}
 		return modify(response)
 	}
@@ -93,6 +98,21 @@ func (g *Guard) proxyWebSocket(
 		_, _ = io.Copy(io.Discard, upstream)
 	}
 	_ = upstream.conn.Close()
+}
+
+// closeWhenOverdue closes an upstream's connection when the request ends, or webSocketCloseTimeout
+// after its token has ceased to be current.
+func closeWhenOverdue(request, current context.Context, conn io.Closer) {
+	defer func() { _ = conn.Close() }()
+	select {
+	case <-request.Done():
+		return
+	case <-current.Done():
+	}
+	select {
+	case <-request.Done():
+	case <-time.After(webSocketCloseTimeout):
+	}
 }
 
 // disconnecting closes a hijacked connection when its context ends.

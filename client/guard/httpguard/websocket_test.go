@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/client/guard/httpguard"
@@ -111,4 +112,60 @@ func TestWebSocketOutlastsItsOwnTokenAndOtherLocks(t *testing.T) {
 	if _, err := io.ReadFull(socket, make([]byte, 4)); err != nil {
 		t.Errorf("the WebSocket has ended: %v", err)
 	}
+}
+
+// silentUpstream accepts WebSockets, and neither reads from them nor closes them.
+type silentUpstream struct{ net.Conn }
+
+func (silentUpstream) CloseWrite() error { return nil }
+
+func (u silentUpstream) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Method != http.MethodGet {
+		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+	}
+	header := http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+	return &http.Response{StatusCode: http.StatusSwitchingProtocols, Header: header, Body: u}, nil
+}
+
+// hijackable is the response writer of a client that discards the handshake's response.
+type hijackable struct {
+	http.ResponseWriter
+	conn net.Conn
+}
+
+func (h hijackable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return h.conn, bufio.NewReadWriter(bufio.NewReader(h.conn), bufio.NewWriter(io.Discard)), nil
+}
+
+func TestUpstreamHasThirtySecondsToCloseAWebSocket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		upstream, _ := net.Pipe()
+		client, holder := net.Pipe()
+		_ = holder.Close()
+		g := guarded(t, httpguard.Options{MaxWait: 100 * time.Millisecond})
+		proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"}, g,
+			httpguard.ProxyOptions{Transport: silentUpstream{upstream}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		handshake := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+		handshake.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+		handshake.Header.Set(httpguard.LockHeader, "job")
+		handshake.Header.Set(httpguard.TokenHeader, "33")
+		go proxy.ServeHTTP(hijackable{httptest.NewRecorder(), client}, handshake)
+
+		for _, step := range []struct {
+			after time.Duration
+			want  int
+		}{
+			{time.Hour, http.StatusServiceUnavailable},
+			{29 * time.Second, http.StatusServiceUnavailable},
+			{time.Second, http.StatusOK},
+		} {
+			time.Sleep(step.after)
+			if status, _ := put(t, proxy, "34"); status != step.want {
+				t.Errorf("after another %v, the successor got %d, want %d", step.after, status, step.want)
+			}
+		}
+	})
 }
