@@ -115,16 +115,19 @@ func (p *pool) noteLeave(id string) {
 // lastRan.
 func (p *pool) countFailure(id string, w workerRecord, lastRan command.Instant, died bool) {
 	s := p.e.m.state
-	streak := s.streakOf(p.name, id)
-	if streak.failures == 0 || s.isProven(p.name, id, w, lastRan) {
-		streak = streakRecord{}
+	streak, condition := s.streakOf(p.name, id), s.conditionOf(p.name, id)
+	switch since := condition.unhealthySince; {
+	case since != 0 && streak.until > since.Add(streakMemoryMs):
+		// It has failed by being unhealthy, and dies without having recovered. That is one failure.
+	case streak.failures == 0 || s.isProven(p.name, id, w, lastRan):
+		streak = streakRecord{failures: 1}
 		p.endWaits()
-	} else {
+	default:
 		// The time until now includes the session's expiry, so a dead worker does not outlast the wait.
-		ran := int64(s.now - waitStart(w, s.conditionOf(p.name, id)))
+		ran := int64(s.now - waitStart(w, condition))
 		streak.waitMs = min(max(streak.waitMs, 2*ran, minWaitMs), maxWaitMs)
+		streak.failures++
 	}
-	streak.failures++
 	streak.failed, streak.vacant, streak.until = id, died, s.now.Add(streakMemoryMs)
 	p.setStreak(id, streak)
 }

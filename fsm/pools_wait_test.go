@@ -124,6 +124,26 @@ func TestProvenWorkerReturnsWithoutWait(t *testing.T) {
 	}
 }
 
+// A supervisor kills a worker whose probe fails, before or after that has lost its share.
+func TestDeathOfUnhealthyWorkerIsTheSameFailure(t *testing.T) {
+	t.Parallel()
+	for _, unhealthyFor := range []int64{5 * second, 30 * second} {
+		f := newFleet(t, NewestVersion, 4, unit{})
+		u := f.units[0]
+		u.unhealthy = true
+		f.failOnce(u, unhealthyFor)
+		u.unhealthy = false
+		f.wantWait(u.restart(), 0)
+
+		u.unhealthy = true // The failure of the next process is the second.
+		f.failOnce(u, unhealthyFor)
+		u.unhealthy = false
+		if took := f.until(5*minute, f.allOwn(u.restart())); took < minWaitMs {
+			t.Errorf("after two failures, the worker got its share in %d ms", took)
+		}
+	}
+}
+
 func TestWhatEndsWaits(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
