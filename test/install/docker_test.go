@@ -39,8 +39,8 @@ func TestInstallPageWithDocker(t *testing.T) {
 	requireTools(t, "dockerd", "iptables", "ip", "curl")
 	compose, err := exec.LookPath("docker-compose")
 	if err != nil {
-		t.Skip(`SKIPPED, not passed: Compose is not installed; ".ci/run release" installs it ` +
-			"where micromamba is available")
+		t.Skip(`SKIPPED, not passed: Compose is not installed; ".ci/run os-packages" installs ` +
+			"it where micromamba is available")
 	}
 	s := startSandbox(t, dockerProbe, dockerDaemon)
 	clone, config := filepath.Dir(sharedRelease(t)), t.TempDir()
