@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,7 +71,11 @@ func (d *deployment) awaitHealth(t *testing.T, pool string, healthy bool) {
 // testRelay runs an outbox relay through a pause, an outage of its database and a hand-over.
 func (s sample) testRelay(t *testing.T) {
 	t.Parallel()
-	_, err := s.database.Exec("TRUNCATE outbox, published RESTART IDENTITY")
+	_, err := s.database.Exec("INSERT INTO outbox (part, payload) VALUES ($1, '')", samplePartitions)
+	if err == nil {
+		t.Error("the outbox accepted a row of a partition that no relay has")
+	}
+	_, err = s.database.Exec("TRUNCATE outbox, published RESTART IDENTITY")
 	check(t, err)
 	// The relay of the next language must not wait because of this one's failures.
 	t.Cleanup(func() { s.deletePool(t, outboxPool) })
@@ -97,14 +102,17 @@ func (s sample) testRelay(t *testing.T) {
 	s.awaitShares(t, outboxPool, "first")
 	awaitPublished()
 
-	leaving := s.start(t, nil, "leaving")
-	s.awaitShares(t, outboxPool, "first", "leaving")
-	awaitPublished()
-	leaving.terminate(t)
-	info, err := s.operator.Pool(outboxPool).Info(t.Context())
-	check(t, err)
-	if len(info.Workers) != 1 {
-		t.Fatalf("the relay exited without leaving its pool: %+v", info.Workers)
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+		leaving := s.start(t, nil, "leaving")
+		s.awaitShares(t, outboxPool, "first", "leaving")
+		awaitPublished()
+		leaving.stopWith(t, signal)
+		info, err := s.operator.Pool(outboxPool).Info(t.Context())
+		check(t, err)
+		if len(info.Workers) != 1 {
+			t.Fatalf("after the signal %q, the relay exited without leaving its pool: %+v",
+				signal, info.Workers)
+		}
 	}
 
 	guard := statementWith("coordd_fence")

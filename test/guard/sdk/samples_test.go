@@ -187,12 +187,18 @@ func (s sample) testLeader(t *testing.T) {
 // terminate sends SIGTERM, after which a leader's loop must end without an error.
 func (i *instance) terminate(t *testing.T) {
 	t.Helper()
-	check(t, syscall.Kill(i.PID(), syscall.SIGTERM))
+	i.stopWith(t, syscall.SIGTERM)
+}
+
+// stopWith sends a signal, and expects an orderly exit.
+func (i *instance) stopWith(t *testing.T, signal syscall.Signal) {
+	t.Helper()
+	check(t, syscall.Kill(i.PID(), signal))
 	await(t, "the exit", func() bool { return !i.Running() })
 	// The JVM reports the signal even after its hooks have run.
 	err := i.Wait(t.Context())
-	if err != nil && !strings.Contains(err.Error(), "exit status 143") {
-		t.Errorf("after SIGTERM, the program ended with %v", err)
+	if err != nil && !strings.Contains(err.Error(), fmt.Sprint("exit status ", 128+int(signal))) {
+		t.Errorf("after the signal %q, the program ended with %v", signal, err)
 	}
 	if strings.Contains(i.output(), "Exception in thread") {
 		t.Error("a thread has ended with an exception")
