@@ -37,8 +37,9 @@ build_lock_package() (
 build_python() {
   python3 -m venv ../venv
   # The wheel records the version of setuptools.
-  ../venv/bin/python -m pip install -q --disable-pip-version-check setuptools==84.2.1
-  ../venv/bin/python -m pip wheel -q --disable-pip-version-check --no-build-isolation --no-deps .
+  "${PWD%/*}/venv/bin/python" -m pip install -q --disable-pip-version-check setuptools==84.2.1
+  "${PWD%/*}/venv/bin/python" -m pip wheel -q --disable-pip-version-check \
+    --no-build-isolation --no-deps .
   cp "coordd-$1-py3-none-any.whl" "$2"
 }
 
