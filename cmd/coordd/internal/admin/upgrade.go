@@ -18,8 +18,8 @@ var UpgradeCommand = options.Command{
 you can go back to the previous build. It also keeps the features of that version.
 coordd status shows the version, and why it does not rise.
 
-finalize raises the version now. This cannot be undone. It is refused while a member is
-down or runs an older build. Without this command, the version rises when every node
+finalize raises the version now. This cannot be undone. It raises nothing while a member
+is down or runs an older build. Without this command, the version rises when every node
 has run for its --finalize-after.`,
 	Examples: []options.Example{
 		{Line: "coordd upgrade finalize", Says: "enable the new features, and give up the rollback"},
