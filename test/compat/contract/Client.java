@@ -13,11 +13,11 @@ public class Client {
         client.updateBaseUri(arguments[0]);
         LocksApi locks = new LocksApi(client);
         AcquireLockRequest wanted = new AcquireLockRequest().ttlMs(10_000L);
-        Grant grant = locks.acquireLock("java/1", wanted, null);
+        Grant grant = locks.acquireLock("java/1", wanted, null, null);
         check(Long.parseLong(grant.getToken()) > 0 && grant.getRemainingMs() <= 10_000, grant);
         check(grant.getNowMs() > 30 * 86_400_000L, "the cluster is younger than this test needs");
         try {
-            locks.acquireLock("java/1", wanted, null);
+            locks.acquireLock("java/1", wanted, null, null);
             check(false, "the lock was granted twice");
         } catch (ApiException refusal) {
             check(refusal.getCode() == 409, refusal);
@@ -25,7 +25,7 @@ public class Client {
         RenewLockRequest longer = new RenewLockRequest().hold(grant.getToken()).ttlMs(60_000L);
         check(locks.renewLock("java/1", longer).getRemainingMs() > 10_000, "not renewed");
         locks.releaseLock("java/1", new ReleaseLockRequest().hold(grant.getToken()), null);
-        Grant again = locks.acquireLock("java/1", wanted, null);
+        Grant again = locks.acquireLock("java/1", wanted, null, null);
         check(Long.parseLong(again.getToken()) > Long.parseLong(grant.getToken()), again);
     }
 

@@ -16,6 +16,21 @@ def before_call(context, case, kwargs):
         at_most(case.body, "timeout_ms", 10)
         at_most(case.body, "permits", case.body.get("limit"))
         at_most(case.body, "early_ms", case.body.get("ttl_ms") or 10000)
+        is_acquire = case.operation.path == "/v1/locks/{name}/acquire"
+        if is_acquire and case.meta.generation.mode.is_positive:
+            keep_one_kind_of_acquire(case.body)
+
+
+def keep_one_kind_of_acquire(body):
+    """An acquire is for a tick, for a period or for no job, and each excludes some fields."""
+    if "tick" in body:
+        excluded = ["period_ms", "age_ms", "mode", "at_least_ms", "reentrant"]
+    elif "period_ms" in body:
+        excluded = ["mode", "at_least_ms", "reentrant"]
+    else:
+        excluded = ["keep_ms"]
+    for name in excluded:
+        body.pop(name, None)
 
 
 def at_most(fields, name, limit):

@@ -122,7 +122,7 @@ func (r *route) bodySchema() object {
 		properties[f.name] = schema
 		if f.required {
 			needed = append(needed, f.name)
-		} else {
+		} else if !f.notNull {
 			allowNull(schema)
 		}
 	}
