@@ -178,6 +178,8 @@ func TestInterruptsLeaveNothing(t *testing.T) {
 	each(t, func(r *run) {
 		r.ownWorker()
 		l, tap := r.tapped()
+		// A new JVM on a busy machine can still be connecting at the interrupt, instead of waiting.
+		l.cycle(r.name)
 		v := r.rival().take(r.name)
 		start := time.Now()
 		l.start(r.name, fields{"cancel_after_us": 1_500_000, "wait_ms": unlimited}).fails(cancelled)
