@@ -127,13 +127,17 @@ func (g *Guard) needsToken(request *http.Request) bool {
 
 // isWrite reports whether newer tokens must wait for a request.
 func (g *Guard) isWrite(request *http.Request) bool {
+	// The method of a handshake says nothing about the messages that follow.
+	return g.isKnownWrite(request) || g.options.Writes == nil && isWebSocket(request)
+}
+
+// isKnownWrite reports whether the method or the options say that a request writes.
+func (g *Guard) isKnownWrite(request *http.Request) bool {
 	switch {
 	case !Reads(request):
 		return true
 	case g.options.Writes != nil:
 		return g.options.Writes(request)
-	case isWebSocket(request):
-		return true // the method says nothing about the messages that follow
 	}
 	return g.options.Unguarded != nil && !g.options.Unguarded(request)
 }

@@ -69,8 +69,9 @@ func (s *webSockets) endOlderThan(newer guard.Fence) {
 
 // proxyWebSocket serves an admitted handshake. When a newer token arrives, it disconnects the
 // client, and returns once the upstream has closed too, because that may still work on a message.
+// With limitClose, it waits for the upstream for at most webSocketCloseTimeout.
 func (g *Guard) proxyWebSocket(
-	proxy httputil.ReverseProxy, writer http.ResponseWriter, request *http.Request,
+	proxy httputil.ReverseProxy, writer http.ResponseWriter, request *http.Request, limitClose bool,
 ) {
 	fence, err := g.fenceOf(request)
 	if err != nil {
@@ -86,7 +87,10 @@ func (g *Guard) proxyWebSocket(
 		if isConn && response.StatusCode == http.StatusSwitchingProtocols {
 			upstream = &upstreamSocket{conn: conn}
 			response.Body = upstream
-			go closeWhenOverdue(request.Context(), current, conn)
+			context.AfterFunc(request.Context(), func() { _ = conn.Close() })
+			if limitClose {
+				context.AfterFunc(current, func() { closeWhenOverdue(request.Context(), conn) })
+			}
 		}
 		return modify(response)
 	}
@@ -100,18 +104,13 @@ func (g *Guard) proxyWebSocket(
 	_ = upstream.conn.Close()
 }
 
-// closeWhenOverdue closes an upstream's connection when the request ends, or webSocketCloseTimeout
-// after its token has ceased to be current.
-func closeWhenOverdue(request, current context.Context, conn io.Closer) {
-	defer func() { _ = conn.Close() }()
-	select {
-	case <-request.Done():
-		return
-	case <-current.Done():
-	}
+// closeWhenOverdue closes an upstream's connection after webSocketCloseTimeout, unless the request
+// ends earlier.
+func closeWhenOverdue(request context.Context, conn io.Closer) {
 	select {
 	case <-request.Done():
 	case <-time.After(webSocketCloseTimeout):
+		_ = conn.Close()
 	}
 }
 

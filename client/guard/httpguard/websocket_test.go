@@ -137,35 +137,59 @@ func (h hijackable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.conn, bufio.NewReadWriter(bufio.NewReader(h.conn), bufio.NewWriter(io.Discard)), nil
 }
 
-func TestUpstreamHasThirtySecondsToCloseAWebSocket(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		upstream, _ := net.Pipe()
-		client, holder := net.Pipe()
-		_ = holder.Close()
-		g := guarded(t, httpguard.Options{MaxWait: 100 * time.Millisecond})
-		proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"}, g,
-			httpguard.ProxyOptions{Transport: silentUpstream{upstream}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		handshake := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
-		handshake.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
-		handshake.Header.Set(httpguard.LockHeader, "job")
-		handshake.Header.Set(httpguard.TokenHeader, "33")
-		go proxy.ServeHTTP(hijackable{httptest.NewRecorder(), client}, handshake)
+func TestSuccessorWaitsForTheUpstreamOfAWebSocket(t *testing.T) {
+	const opened, closed = time.Hour, 24 * time.Hour // before and after the successor arrives
+	always := func(*http.Request) bool { return true }
+	never := func(*http.Request) bool { return false }
+	for name, test := range map[string]struct {
+		options       httpguard.Options
+		timeout, want time.Duration
+	}{
+		"default":            {want: 30 * time.Second},
+		"no token needed":    {options: httpguard.Options{Unguarded: always}, want: 30 * time.Second},
+		"short timeout":      {timeout: opened + 3*time.Second, want: 3 * time.Second},
+		"long timeout":       {timeout: opened + 10*time.Minute, want: 10 * time.Minute},
+		"named by Writes":    {options: httpguard.Options{Writes: always}, want: closed},
+		"named by Unguarded": {options: httpguard.Options{Unguarded: never}, want: closed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				upstream, server := net.Pipe()
+				time.AfterFunc(opened+closed, func() { _ = server.Close() })
+				test.options.MaxWait = 100 * time.Millisecond
+				proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"},
+					guarded(t, test.options),
+					httpguard.ProxyOptions{Transport: silentUpstream{upstream}, Timeout: test.timeout})
+				if err != nil {
+					t.Fatal(err)
+				}
+				go openAndAbandonWebSocket(t, proxy, "33")
 
-		for _, step := range []struct {
-			after time.Duration
-			want  int
-		}{
-			{time.Hour, http.StatusServiceUnavailable},
-			{29 * time.Second, http.StatusServiceUnavailable},
-			{time.Second, http.StatusOK},
-		} {
-			time.Sleep(step.after)
-			if status, _ := put(t, proxy, "34"); status != step.want {
-				t.Errorf("after another %v, the successor got %d, want %d", step.after, status, step.want)
-			}
-		}
-	})
+				start := time.Now().Add(opened)
+				for _, step := range []struct {
+					after time.Duration
+					want  int
+				}{
+					{0, http.StatusServiceUnavailable},
+					{test.want - time.Second, http.StatusServiceUnavailable},
+					{test.want + time.Second, http.StatusOK},
+				} {
+					time.Sleep(time.Until(start.Add(step.after)))
+					if status, _ := put(t, proxy, "34"); status != step.want {
+						t.Errorf("after %v, the successor got %d, want %d", step.after, status, step.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func openAndAbandonWebSocket(t *testing.T, proxy http.Handler, token string) {
+	client, holder := net.Pipe()
+	_ = holder.Close()
+	handshake := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+	handshake.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+	handshake.Header.Set(httpguard.LockHeader, "job")
+	handshake.Header.Set(httpguard.TokenHeader, token)
+	proxy.ServeHTTP(hijackable{httptest.NewRecorder(), client}, handshake)
 }
