@@ -80,8 +80,8 @@ var Renewals = []Renewal{
 	{named("spring-spin"), "setRenewalTaskScheduler", "timeout, unshared", Kept, Kept, Kept},
 	{named("shedlock"), "", "", Kept, NotTold, Kept},
 	{named("shedlock"), "", "timeout, unshared", Kept, Kept, Kept},
-	{named("shedlock"), "KeepAliveLockProvider", "", Kept, NotTold, NotTold},
-	{named("shedlock"), "KeepAliveLockProvider", "timeout, unshared", Kept, NotTold, NotTold},
+	{named("shedlock"), "KeepAliveLockProvider", "", Kept, NotTold, Kept},
+	{named("shedlock"), "KeepAliveLockProvider", "timeout, unshared", Kept, Kept, Kept},
 
 	{named("redis-py-lock"), "", "", Kept, Kept, Kept},
 	{named("python-redis-lock"), "", "", Kept, Kept, Kept},
