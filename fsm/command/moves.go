@@ -19,7 +19,7 @@ const (
 const (
 	MaxMoves          = 64
 	MaxMoveNameBytes  = 64
-	MaxMovePrefixes   = 512 // of one move; --redisson adds 17 for each prefix
+	MaxMovePrefixes   = 512 // of one move; --redisson adds 19 for each prefix
 	MaxMovePrefixSize = 512 // bytes of one prefix, and of the Redis address
 
 	// MoveLockPrefix and a move's name form the lock that proxies hold shared and that a switch

@@ -167,8 +167,9 @@ func RedissonPrefixes(prefix string) []string {
 }
 
 var redissonFamilies = []string{
-	"redisson_lock__channel:", "redisson_lock_queue:", "redisson_lock_timeout:",
-	"redisson_lock_token:", "redisson_unlock_latch:", "redisson_rwlock:", "redisson_sc:",
+	"redisson_lock__channel:", "redisson_lock_alive:", "redisson_lock_queue:",
+	"redisson_lock_timeout:", "redisson_lock_token:", "redisson_unlock_latch:", "redisson_rwlock:",
+	"redisson_sc:",
 }
 
 // RedissonName returns a name from the lock's name on, if Redisson derived it from one.

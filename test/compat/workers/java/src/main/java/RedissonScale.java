@@ -331,9 +331,11 @@ final class RedissonScale {
     public int release(int turns) throws Exception {
       failIfAnyIsDone();
       String deadlines = "redisson_lock_timeout:{" + name + "}";
+      String alive = "redisson_lock_alive:{" + name + "}"; // Redisson 3 has no such key
       if (dead) {
         waiting.shutdown(0, 1_000, MILLISECONDS);
         lock.unlock();
+        expireAll(alive);
         return expireAll(deadlines); // the next client that tries the lock removes them all
       }
       List<String> order = queue.range(0, turns - 1);
@@ -349,7 +351,7 @@ final class RedissonScale {
           Thread.sleep(5);
         }
         waiting.shutdown(0, 1_000, MILLISECONDS);
-        holder.getKeys().delete(name, queue.getName(), deadlines);
+        holder.getKeys().delete(name, queue.getName(), deadlines, alive);
       }
       return order.size();
     }
