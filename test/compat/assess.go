@@ -30,7 +30,7 @@ const (
 )
 
 func assessCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	record := set.Bool("record", false, "instead, write the libraries' scripts to "+recordedScripts)
+	record := set.Bool("record", false, "instead, add the libraries' scripts to "+recordedScripts)
 	return func(ctx context.Context, s *setup) error {
 		clients, count, err := s.plainClients(ctx, assessedClients)
 		if err != nil {
@@ -128,7 +128,8 @@ func assessWhile(
 	return result.Rows, errors.Join(assess.Wait(ctx), json.Unmarshal(output.Bytes(), &result))
 }
 
-// recordScripts attributes each script that MONITOR shows to the client whose name it uses.
+// recordScripts attributes each script that MONITOR shows to the client whose name it uses. It
+// keeps the scripts that were recorded before, because users still run older versions.
 func recordScripts(
 	ctx context.Context, s *setup, redis *localmove.Server, clients []foreign.Client,
 ) error {
@@ -149,7 +150,14 @@ func recordScripts(
 	if err := monitor.Write(resp.Command("QUIT")); err != nil {
 		return err
 	}
+	earlier, err := os.ReadFile(recordedScripts)
+	if err != nil {
+		return err
+	}
 	recorded := map[string]bool{}
+	for line := range strings.Lines(string(earlier)) {
+		recorded[line] = true
+	}
 	for {
 		line, _, err := monitor.Read()
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // recordedScripts has a line "HASH LIBRARY" for each script that a tested library runs on coordd.
-// "go run -C test/compat . assess --record" writes it.
+// "go run -C test/compat . assess --record" adds to it.
 //
 //go:embed scripts.txt
 var recordedScripts string
