@@ -38,11 +38,10 @@ type Options struct {
 	Unguarded func(*http.Request) bool
 
 	// Writes reports which GET, HEAD and OPTIONS requests can change the resource. Requests with
-	// other methods always count as writes. A newer token waits for older writes, but not for reads.
-	// Writes does not decide which requests need a token.
+	// other methods always count as writes, and so do WebSockets. A newer token waits for older
+	// writes, but not for reads. Writes does not decide which requests need a token.
 	//
-	// If it is nil, a WebSocket handshake counts as a write. So does a request for which Unguarded is
-	// set and returns false.
+	// If it is nil, a request for which Unguarded is set and returns false counts as a write.
 	Writes func(*http.Request) bool
 
 	// Verify, if set, is asked before a request is let in; see [guard.Cluster]. It makes the rule "equals current", and keeps a client that invents a great token from shutting out everybody else.
@@ -128,7 +127,7 @@ func (g *Guard) needsToken(request *http.Request) bool {
 // isWrite reports whether newer tokens must wait for a request.
 func (g *Guard) isWrite(request *http.Request) bool {
 	// The method of a handshake says nothing about the messages that follow.
-	return g.isKnownWrite(request) || g.options.Writes == nil && isWebSocket(request)
+	return g.isKnownWrite(request) || isWebSocket(request)
 }
 
 // isKnownWrite reports whether the method or the options say that a request writes.

@@ -131,7 +131,7 @@ func TestSuccessorWaitsOnlyForWrites(t *testing.T) {
 		"POST":                    {options{}, "POST", "/", "", day},
 		"GET that offers HTTP/2":  {options{}, "GET", "/", "h2c", 0},
 		"WebSocket":               {options{}, "GET", "/", "WebSocket", day},
-		"WebSocket that reads":    {options{Writes: never}, "GET", "/", "websocket", 0},
+		"WebSocket not in Writes": {options{Writes: run}, "GET", "/", "websocket", day},
 		"GET in Unguarded":        {options{Unguarded: httpguard.Reads}, "GET", "/", "", 0},
 		"GET not in Unguarded":    {options{Unguarded: never}, "GET", "/", "", day},
 		"GET in Writes":           {options{Writes: run}, "GET", "/run", "", day},

@@ -24,7 +24,7 @@ func isWebSocket(request *http.Request) bool {
 	return strings.EqualFold(request.Header.Get("Upgrade"), "websocket")
 }
 
-// webSockets has the proxied WebSockets that count as writes. Only its client would end one, so a
+// webSockets has the proxied WebSockets that have a token. Only its client would end one, so a
 // stopped holder would block its successors for ever.
 type webSockets struct {
 	mu     sync.Mutex

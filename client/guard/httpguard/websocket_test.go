@@ -147,6 +147,7 @@ func TestSuccessorWaitsForTheUpstreamOfAWebSocket(t *testing.T) {
 	}{
 		"default":            {want: 30 * time.Second},
 		"no token needed":    {options: httpguard.Options{Unguarded: always}, want: 30 * time.Second},
+		"not in Writes":      {options: httpguard.Options{Writes: never}, want: 30 * time.Second},
 		"short timeout":      {timeout: opened + 3*time.Second, want: 3 * time.Second},
 		"long timeout":       {timeout: opened + 10*time.Minute, want: 10 * time.Minute},
 		"named by Writes":    {options: httpguard.Options{Writes: always}, want: closed},
