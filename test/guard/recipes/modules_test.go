@@ -137,7 +137,8 @@ func TestDependencyConflictRemedies(t *testing.T) {
 			must(os.WriteFile(filepath.Join(copies, name), text, 0o600))
 		}
 		p := goProject{t: t, dir: sourceRoot + "/embedded", flags: "-modfile=" + copies + "/go.mod"}
-		p.wantConflict("get", "-u", ".")
+		// Which version is the latest depends on the module proxy, so this names the faulty one.
+		p.wantConflict("get", "-u", ".", hashicorp+"raft-wal@v0.4.2")
 		p.run(remedies[2]...)
 		p.run("build")
 	})
