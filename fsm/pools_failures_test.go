@@ -124,12 +124,18 @@ func TestLongRunningWorkerBeginsCrashLoop(t *testing.T) {
 			for _, newIDs := range []bool{false, true} {
 				f := newFleet(t, NewestVersion, workers, unit{newIDs: newIDs})
 				f.units[0].lifetime = seconds * second
-				took := f.until(3*minute, func() bool { return f.info("waiting_workers") > 0 })
-				f.run(4*minute - took)
+				// A worker with a new ID joins before its predecessor's death is noticed, so the count
+				// passes to the next but one. The first to wait joins after three more lifetimes.
+				settled := max(3*minute, 3*seconds*second+2*fleetTTL)
+				took := f.until(settled, func() bool { return f.info("waiting_workers") > 0 })
+				f.run(settled + minute - took)
 				name := fmt.Sprintf("%d workers, %d s, new IDs: %t", workers, seconds, newIDs)
 				t.Logf("%s: the wait began after %d ms; %.1f percent were unserved in the third minute",
 					name, took, f.percent(2*minute, 3*minute))
-				if got := f.percent(3*minute, 4*minute); got > 0 || len(f.delayed) > 0 {
+				if took >= settled {
+					t.Errorf("%s: no worker waits after %d ms", name, settled)
+				}
+				if got := f.percent(settled, settled+minute); got > 0 || len(f.delayed) > 0 {
 					t.Errorf("%s: %.1f percent were unserved, and %v delayed", name, got, f.delayed)
 				}
 			}
