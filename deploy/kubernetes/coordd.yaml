@@ -97,7 +97,6 @@ spec:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - name: COORDD_GOSSIP_KEY
               valueFrom: {secretKeyRef: {name: coordd, key: gossip-key}}
-            # --auto-replace and --zone are variables, so that older builds ignore them in a rollback.
             - {name: COORDD_AUTO_REPLACE, value: "true"}
             - name: COORDD_ZONE # empty unless Kubernetes copies this label from the machine
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}

@@ -20,7 +20,7 @@ var packages = flag.Bool("packages", false,
 func requireTools(t *testing.T, tools ...string) {
 	t.Helper()
 	if !*packages {
-		t.Skip("SKIPPED, not passed: it needs -packages, as in the steps release and release-all")
+		t.Skip("SKIPPED, not passed: it needs -packages, as in the steps os-packages and installer")
 	}
 	if os.Geteuid() != 0 {
 		t.Fatal("only root can install packages")
