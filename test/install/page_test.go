@@ -23,13 +23,14 @@ func pageBlocks(t *testing.T) []pages.Block {
 	return blocks
 }
 
-// pageCommand returns the words of the page's only command that starts with a prefix.
+// pageCommand returns the words of the page's only command that starts with a prefix. The page
+// may repeat it.
 func pageCommand(t *testing.T, prefix string) []string {
 	t.Helper()
 	var found []string
 	for _, block := range pageBlocks(t) {
 		for line := range strings.Lines(strings.ReplaceAll(block.Text, "\\\n", "")) {
-			if strings.HasPrefix(line, prefix) {
+			if strings.HasPrefix(line, prefix) && !slices.Contains(found, line) {
 				found = append(found, line)
 			}
 		}
