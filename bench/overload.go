@@ -62,9 +62,10 @@ func runOverload(ctx context.Context, args []string, out io.Writer) error {
 
 func buildPeakSystem(ctx context.Context, name, folder string) (*peakSystem, error) {
 	client, nodes := splitSystem(name)
-	if name == "previous" {
+	switch name {
+	case "previous":
 		name = "coordd " + nodes
-	} else if name == "etcd" {
+	case "etcd":
 		client = "coordd"
 	}
 	s := &peakSystem{

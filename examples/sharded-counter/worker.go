@@ -41,7 +41,7 @@ func serveWorker(ctx context.Context, id, store, endpoints string) error {
 	if err != nil {
 		return err
 	}
-	defer locker.Close(ctx)
+	defer func() { _ = locker.Close(ctx) }()
 	if err := awaitCluster(ctx, locker); err != nil {
 		return err
 	}

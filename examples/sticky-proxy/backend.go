@@ -37,7 +37,7 @@ func serveBackend(ctx context.Context, id, endpoints string) error {
 	if err != nil {
 		return err
 	}
-	defer locker.Close(ctx)
+	defer func() { _ = locker.Close(ctx) }()
 	if err := awaitCluster(ctx, locker); err != nil {
 		return err
 	}

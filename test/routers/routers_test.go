@@ -187,7 +187,7 @@ var webSocketHandlers = map[string]handler{
 		if err != nil {
 			return
 		}
-		defer conn.Close(coder.StatusGoingAway, "")
+		defer func() { _ = conn.Close(coder.StatusGoingAway, "") }()
 		_ = conn.Write(r.Context(), coder.MessageText, []byte("hello"))
 		cancel()
 		_ = conn.Write(context.WithoutCancel(r.Context()), coder.MessageText, []byte("bye"))
@@ -197,7 +197,7 @@ var webSocketHandlers = map[string]handler{
 		if err != nil {
 			return
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		_ = conn.WriteMessage(gorilla.TextMessage, []byte("hello"))
 		cancel()
 		_ = conn.WriteMessage(gorilla.TextMessage, []byte("bye"))
@@ -215,7 +215,7 @@ func TestWebSockets(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer answer.Body.Close()
-				defer conn.Close()
+				defer func() { _ = conn.Close() }()
 				for _, want := range []string{"hello", "bye"} {
 					if _, got, err := conn.ReadMessage(); err != nil || string(got) != want {
 						t.Fatalf("got %q and error %v, want %q", got, err, want)

@@ -110,13 +110,13 @@ func TestRequestIsCancelledWhenGateIsLost(t *testing.T) {
 			}
 			writer.WriteHeader(http.StatusOK)
 		})
-		answered := make(chan error, 1)
+		answered := make(chan struct{})
 		go func() {
+			defer close(answered)
 			status, err := b.put(server, "33")
 			if err == nil {
 				b.Errorf("got status %d, want an error", status)
 			}
-			answered <- err
 		}()
 		<-begun
 		b.endIdleTransactions()

@@ -252,7 +252,7 @@ func TestThePagesDatabaseCodeRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer locker.Close(t.Context())
+	defer func() { _ = locker.Close(t.Context()) }()
 	checkLockBesideRival(t, locker)
 	connected := locker.Client()
 	execute(t, db, "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL, fence bigint NOT NULL DEFAULT 0)", "INSERT INTO accounts VALUES (1, 100, 0)")
