@@ -86,7 +86,7 @@ func moveLock(move string) nameKey {
 
 func (e *effects) createMove(op command.MoveCreate) command.Reply {
 	s := e.m.state
-	if problem := checkMove(op); problem != nil {
+	if problem := s.checkMove(op); problem != nil {
 		return *problem
 	}
 	record := moveRecord{
@@ -117,8 +117,16 @@ func (e *effects) createMove(op command.MoveCreate) command.Reply {
 	return record.reply(op.Move)
 }
 
+// maxMovePrefixes returns how many prefixes one move may have at the state's version.
+func (s *state) maxMovePrefixes() int {
+	if s.atLeast(versions.Failures) {
+		return command.MaxMovePrefixes
+	}
+	return 512
+}
+
 // checkMove refuses settings that no move can have.
-func checkMove(op command.MoveCreate) *command.Reply {
+func (s *state) checkMove(op command.MoveCreate) *command.Reply {
 	refuse := func(format string, arguments ...any) *command.Reply {
 		problem := command.Errorf(command.CodeGeneric, format, arguments...)
 		return &problem
@@ -131,8 +139,8 @@ func checkMove(op command.MoveCreate) *command.Reply {
 			command.MaxMoveNameBytes)
 	case op.Redis == "" || len(op.Redis) > command.MaxMovePrefixSize:
 		return refuse("the Redis address has 1 to %d bytes", command.MaxMovePrefixSize)
-	case len(op.Prefixes) == 0 || len(op.Prefixes) > command.MaxMovePrefixes:
-		return refuse("a move has 1 to %d prefixes", command.MaxMovePrefixes)
+	case len(op.Prefixes) == 0 || len(op.Prefixes) > s.maxMovePrefixes():
+		return refuse("a move has 1 to %d prefixes", s.maxMovePrefixes())
 	}
 	reserved := []string{command.ReservedPrefix, command.MoveLockPrefix, command.MoveKeyPrefix}
 	for i, prefix := range op.Prefixes {

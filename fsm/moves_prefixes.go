@@ -12,14 +12,15 @@ func (e *effects) stageMove(op command.MoveStage) command.Reply {
 	s := e.m.state
 	record, problem := s.moveAt(op.Move, op.Attempt)
 	if problem == nil && len(op.Prefixes) > 0 {
-		problem = checkMove(command.MoveCreate{Move: op.Move, Redis: record.redis, Prefixes: op.Prefixes})
+		problem = s.checkMove(
+			command.MoveCreate{Move: op.Move, Redis: record.redis, Prefixes: op.Prefixes})
 	}
 	if problem != nil {
 		return *problem
 	}
 	added := moveRecord{database: record.database, prefixes: op.Prefixes}
 	if problem := firstProblem(
-		tooMany("prefixes", len(record.prefixes)+len(op.Prefixes), command.MaxMovePrefixes),
+		tooMany("prefixes", len(record.prefixes)+len(op.Prefixes), s.maxMovePrefixes()),
 		s.overlappingMove(op.Move, added),
 	); problem != nil {
 		return *problem

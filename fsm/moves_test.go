@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 var shopMove = command.MoveCreate{
@@ -118,6 +120,29 @@ func TestMoveCreateRefusesConflicts(t *testing.T) {
 		"-CONFLICT move 'shop' exists with other settings")
 	l.expectLike(command.MoveCreate{Move: "a b", Redis: "r", Prefixes: []string{"x"}},
 		"-ERR the name…")
+}
+
+func TestLimitOfMovePrefixesDependsOnTheVersion(t *testing.T) {
+	for version, limit := range map[uint32]int{versions.Jobs: 512, versions.Failures: 1024} {
+		var prefixes []string
+		for i := range limit + 1 {
+			prefixes = append(prefixes, fmt.Sprintf("team%d:", i))
+		}
+		create := command.MoveCreate{Move: "shop", Redis: "r", Prefixes: prefixes}
+		l := atVersion(t, version)
+		l.expectLike(create, fmt.Sprintf("-ERR a move has 1 to %d prefixes", limit))
+		create.Prefixes = prefixes[:limit]
+		l.must(create)
+
+		l = atVersion(t, version)
+		create.Prefixes = prefixes[:1]
+		l.must(create)
+		stage := command.MoveStage{Move: "shop", Attempt: l.beginShop(), Prefixes: prefixes[1:]}
+		l.expectLike(stage,
+			fmt.Sprintf("-LIMIT %d prefixes are too many; the limit is %d", limit+1, limit))
+		stage.Prefixes = prefixes[1:limit]
+		l.must(stage)
+	}
 }
 
 func TestMovePutNeedsTheCurrentAttempt(t *testing.T) {

@@ -19,8 +19,8 @@ const (
 const (
 	MaxMoves          = 64
 	MaxMoveNameBytes  = 64
-	MaxMovePrefixes   = 512 // of one move; --redisson adds 19 for each prefix
-	MaxMovePrefixSize = 512 // bytes of one prefix, and of the Redis address
+	MaxMovePrefixes   = 1024 // of one move; --redisson adds 19 for each prefix
+	MaxMovePrefixSize = 512  // bytes of one prefix, and of the Redis address
 
 	// MoveLockPrefix and a move's name form the lock that proxies hold shared and that a switch
 	// holds exclusively.
