@@ -35,8 +35,7 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 		return s.beyondLimits(command.Confined(op))
 	case command.Confined:
 		texts := len(op.Names) + len(op.Channels) + len(op.Commands)
-		return firstProblem(s.beyondLimits(op.Op),
-			tooMany("rights of one user", texts, command.MaxNamesPerCommand))
+		return firstProblem(s.beyondLimits(op.Op), tooMany("rights of one user", texts, s.maxRights()))
 	case command.Script:
 		return tooMany("keys and arguments of a script", len(op.Keys)+len(op.Arguments), s.maxElements())
 	}
@@ -44,6 +43,15 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 		return s.elementProblem(op)
 	}
 	return nil
+}
+
+// maxRights bounds the lists of a Confined together. A proxy names each prefix of its move twice,
+// for keys and for channels.
+func (s *state) maxRights() int {
+	if s.atLeast(versions.Failures) {
+		return command.MaxNamesPerCommand + 2*command.MaxMovePrefixes
+	}
+	return command.MaxNamesPerCommand
 }
 
 // elementProblem is beyondLimits for the elements of collections.

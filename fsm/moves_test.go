@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -142,6 +143,24 @@ func TestLimitOfMovePrefixesDependsOnTheVersion(t *testing.T) {
 			fmt.Sprintf("-LIMIT %d prefixes are too many; the limit is %d", limit+1, limit))
 		stage.Prefixes = prefixes[1:limit]
 		l.must(stage)
+	}
+}
+
+// A proxy confines each script to the keys and to the channels of its move.
+func TestScriptCanBeConfinedToTheLargestMove(t *testing.T) {
+	for version, limit := range map[uint32]int{versions.Jobs: 1024, versions.Failures: 3072} {
+		l := atVersion(t, version)
+		prefixes := slices.Repeat([]string{"lock:"}, l.m.state.maxMovePrefixes())
+		confined := command.Confined{
+			Op:    luaScript(t, "return redis.call('set', 'lock:a', 'v')", nil),
+			Names: prefixes, Channels: prefixes, AnyCommand: true,
+		}
+		l.expectLike(confined, "OK")
+		confined.Commands = slices.Repeat([]string{"set"}, limit-2*len(prefixes))
+		l.expectLike(confined, "OK")
+		confined.Commands = append(confined.Commands, "set")
+		l.expectLike(confined,
+			fmt.Sprintf("-LIMIT %d rights of one user are too many; the limit is %d", limit+1, limit))
 	}
 }
 
