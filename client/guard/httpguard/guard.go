@@ -138,6 +138,11 @@ func (g *Guard) isKnownWrite(request *http.Request) bool {
 	case g.options.Writes != nil:
 		return g.options.Writes(request)
 	}
+	return g.isNamedAsGuarded(request)
+}
+
+// isNamedAsGuarded reports whether Options.Unguarded is set and demands a token for a request.
+func (g *Guard) isNamedAsGuarded(request *http.Request) bool {
 	return g.options.Unguarded != nil && !g.options.Unguarded(request)
 }
 

@@ -96,17 +96,21 @@ func formerRequest(t *testing.T, method, path string) *http.Request {
 	return request
 }
 
+// slowHandler returns a guarded handler that needs a day for token 33.
+func slowHandler(g *httpguard.Guard) http.Handler {
+	return g.Wrap(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(httpguard.TokenHeader) == "33" {
+			time.Sleep(day)
+		}
+	}))
+}
+
 // eachSlowServer runs a test with Wrap and with the proxy. Both need a day for token 33.
 func eachSlowServer(t *testing.T, options httpguard.Options, test func(*testing.T, http.Handler)) {
 	options.MaxWait = 2 * day
 	t.Run("Wrap", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			slow := func(_ http.ResponseWriter, r *http.Request) {
-				if r.Header.Get(httpguard.TokenHeader) == "33" {
-					time.Sleep(day)
-				}
-			}
-			test(t, guarded(t, options).Wrap(http.HandlerFunc(slow)))
+			test(t, slowHandler(guarded(t, options)))
 		})
 	})
 	t.Run("proxy", func(t *testing.T) {
@@ -130,8 +134,7 @@ func TestSuccessorWaitsOnlyForWrites(t *testing.T) {
 		"OPTIONS":                 {options{}, "OPTIONS", "/", "", 0},
 		"POST":                    {options{}, "POST", "/", "", day},
 		"GET that offers HTTP/2":  {options{}, "GET", "/", "h2c", 0},
-		"WebSocket":               {options{}, "GET", "/", "WebSocket", day},
-		"WebSocket not in Writes": {options{Writes: run}, "GET", "/", "websocket", day},
+		"WebSocket in Writes":     {options{Writes: run}, "GET", "/run", "websocket", day},
 		"GET in Unguarded":        {options{Unguarded: httpguard.Reads}, "GET", "/", "", 0},
 		"GET not in Unguarded":    {options{Unguarded: never}, "GET", "/", "", day},
 		"GET in Writes":           {options{Writes: run}, "GET", "/run", "", day},
@@ -159,6 +162,24 @@ func TestSuccessorWaitsOnlyForWrites(t *testing.T) {
 					t.Errorf("the slow request got %d after %v, want 200 after a day", response.Code, took)
 				}
 			})
+		})
+	}
+}
+
+// Only a proxy limits this wait; see TestSuccessorWaitsForTheUpstreamOfAWebSocket.
+func TestSuccessorWaitsForTheHandlerOfAWebSocket(t *testing.T) {
+	for _, writes := range []func(*http.Request) bool{nil, func(*http.Request) bool { return false }} {
+		synctest.Test(t, func(t *testing.T) {
+			server := slowHandler(guarded(t, httpguard.Options{Writes: writes, MaxWait: 2 * day}))
+			request := formerRequest(t, http.MethodGet, "/")
+			request.Header.Set("Upgrade", "WebSocket")
+			began := time.Now()
+			go server.ServeHTTP(httptest.NewRecorder(), request)
+			synctest.Wait()
+			status, _ := put(t, server, "34")
+			if waited := time.Since(began); status != http.StatusOK || waited != day {
+				t.Errorf("the successor got %d after %v, want 200 after a day", status, waited)
+			}
 		})
 	}
 }

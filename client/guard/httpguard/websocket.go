@@ -69,7 +69,7 @@ func (s *webSockets) endOlderThan(newer guard.Fence) {
 
 // proxyWebSocket serves an admitted handshake. When a newer token arrives, it disconnects the
 // client, and returns once the upstream has closed too, because that may still work on a message.
-// With limitClose, it waits for the upstream for at most webSocketCloseTimeout.
+// With limitClose, it waits at most webSocketCloseTimeout, also for an unfinished handshake.
 func (g *Guard) proxyWebSocket(
 	proxy httputil.ReverseProxy, writer http.ResponseWriter, request *http.Request, limitClose bool,
 ) {
@@ -80,6 +80,13 @@ func (g *Guard) proxyWebSocket(
 	}
 	current, remove := g.webSockets.add(fence)
 	defer remove()
+	if limitClose {
+		ctx, cancel := context.WithCancelCause(request.Context())
+		defer cancel(nil)
+		defer limitWritesAfter(ctx, writer)()
+		context.AfterFunc(current, func() { cancelWhenOverdue(ctx, cancel) })
+		request = request.WithContext(ctx)
+	}
 	var upstream *upstreamSocket
 	modify := proxy.ModifyResponse
 	proxy.ModifyResponse = func(response *http.Response) error {
@@ -88,9 +95,6 @@ func (g *Guard) proxyWebSocket(
 			upstream = &upstreamSocket{conn: conn}
 			response.Body = upstream
 			context.AfterFunc(request.Context(), func() { _ = conn.Close() })
-			if limitClose {
-				context.AfterFunc(current, func() { closeWhenOverdue(request.Context(), conn) })
-			}
 		}
 		return modify(response)
 	}
@@ -104,13 +108,12 @@ func (g *Guard) proxyWebSocket(
 	_ = upstream.conn.Close()
 }
 
-// closeWhenOverdue closes an upstream's connection after webSocketCloseTimeout, unless the request
-// ends earlier.
-func closeWhenOverdue(request context.Context, conn io.Closer) {
+// cancelWhenOverdue ends a request after webSocketCloseTimeout, unless it ends earlier.
+func cancelWhenOverdue(request context.Context, cancel context.CancelCauseFunc) {
 	select {
 	case <-request.Done():
 	case <-time.After(webSocketCloseTimeout):
-		_ = conn.Close()
+		cancel(context.DeadlineExceeded)
 	}
 }
 

@@ -2,6 +2,7 @@ package httpguard_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -152,6 +153,9 @@ func TestSuccessorWaitsForTheUpstreamOfAWebSocket(t *testing.T) {
 		"long timeout":       {timeout: opened + 10*time.Minute, want: 10 * time.Minute},
 		"named by Writes":    {options: httpguard.Options{Writes: always}, want: closed},
 		"named by Unguarded": {options: httpguard.Options{Unguarded: never}, want: closed},
+		"named by Unguarded, but not by Writes": {
+			options: httpguard.Options{Unguarded: never, Writes: never}, want: closed,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -165,22 +169,61 @@ func TestSuccessorWaitsForTheUpstreamOfAWebSocket(t *testing.T) {
 					t.Fatal(err)
 				}
 				go openAndAbandonWebSocket(t, proxy, "33")
-
-				start := time.Now().Add(opened)
-				for _, step := range []struct {
-					after time.Duration
-					want  int
-				}{
-					{0, http.StatusServiceUnavailable},
-					{test.want - time.Second, http.StatusServiceUnavailable},
-					{test.want + time.Second, http.StatusOK},
-				} {
-					time.Sleep(time.Until(start.Add(step.after)))
-					if status, _ := put(t, proxy, "34"); status != step.want {
-						t.Errorf("after %v, the successor got %d, want %d", step.after, status, step.want)
-					}
-				}
+				time.Sleep(opened)
+				expectSuccessorAfter(t, proxy, test.want)
 			})
+		})
+	}
+}
+
+// expectSuccessorAfter requires that token 34 is admitted the given time after its first request.
+func expectSuccessorAfter(t *testing.T, proxy http.Handler, wait time.Duration) {
+	t.Helper()
+	start := time.Now()
+	for _, step := range []struct {
+		after time.Duration
+		want  int
+	}{
+		{0, http.StatusServiceUnavailable},
+		{wait - time.Second, http.StatusServiceUnavailable},
+		{wait + time.Second, http.StatusOK},
+	} {
+		time.Sleep(time.Until(start.Add(step.after)))
+		if status, _ := put(t, proxy, "34"); status != step.want {
+			t.Errorf("after %v, the successor got %d, want %d", step.after, status, step.want)
+		}
+	}
+}
+
+// hangingUpstream never finishes its response to a handshake.
+type hangingUpstream struct{ sendsHeader bool }
+
+func (u hangingUpstream) RoundTrip(request *http.Request) (*http.Response, error) {
+	ctx := request.Context()
+	switch {
+	case request.Method != http.MethodGet:
+		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+	case u.sendsHeader:
+		body, sender := io.Pipe()
+		context.AfterFunc(ctx, func() { _ = sender.Close() })
+		return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+	}
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestUnfinishedHandshakeDelaysASuccessorFor30Seconds(t *testing.T) {
+	for _, sendsHeader := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			proxy, err := httpguard.NewProxy(&url.URL{Scheme: "http", Host: "upstream"},
+				guarded(t, httpguard.Options{MaxWait: 100 * time.Millisecond}),
+				httpguard.ProxyOptions{Transport: hangingUpstream{sendsHeader}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go openAndAbandonWebSocket(t, proxy, "33")
+			time.Sleep(time.Hour)
+			expectSuccessorAfter(t, proxy, 30*time.Second)
 		})
 	}
 }
