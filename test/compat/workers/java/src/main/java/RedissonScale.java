@@ -25,15 +25,19 @@ final class RedissonScale {
   private static final long HOUR_MS = 3_600_000;
   /** Above the IDs of the real threads. */
   private static final long FIRST_THREAD = 1_000_000;
+  /** From this many holders or waiters on, calls may queue for longer than the default timeouts. */
+  private static final int LARGE = 10;
 
   private final String address;
   private final long leaseMs;
+  private final boolean large;
   private final RedissonClient holder;
   private final RedissonClient rival;
 
-  RedissonScale(String address, long leaseMs) {
+  RedissonScale(String address, long leaseMs, int size) {
     this.address = address;
     this.leaseMs = leaseMs;
+    large = size >= LARGE;
     holder = connect();
     rival = connect();
   }
@@ -41,9 +45,13 @@ final class RedissonScale {
   /** Each waiter of a fair lock has a subscription, and by default a client has only 250. */
   private RedissonClient connect() {
     Config config = new Config().setLockWatchdogTimeout(leaseMs).setNettyThreads(2).setThreads(2);
-    config.useSingleServer().setAddress("redis://" + address).setTimeout(60_000)
-        .setSubscriptionTimeout(60_000).setConnectionMinimumIdleSize(2)
-        .setSubscriptionsPerConnection(500);
+    var server = config.useSingleServer().setAddress("redis://" + address)
+        .setConnectionMinimumIdleSize(2).setSubscriptionsPerConnection(500);
+    if (large) {
+      // A call on a connection that was closed fails only after its timeout, and the watchdog
+      // waits for that. So these timeouts suit only runs in which no node restarts.
+      server.setTimeout(60_000).setSubscriptionTimeout(60_000);
+    }
     return Redisson.create(config);
   }
 

@@ -52,8 +52,9 @@ public final class Scale {
           cases.put(words[1],
               new SpringScale(address, leaseMs, words[2], Integer.parseInt(words[3])));
         } else if (words[0].equals("acquire")) {
-          redisson = redisson == null ? new RedissonScale(address, leaseMs) : redisson;
-          cases.put(words[1], redisson.open(words[1], words[2], Integer.parseInt(words[3])));
+          int size = Integer.parseInt(words[3]);
+          redisson = redisson == null ? new RedissonScale(address, leaseMs, size) : redisson;
+          cases.put(words[1], redisson.open(words[1], words[2], size));
         }
         Case named = cases.get(words[1]);
         System.out.println(switch (words[0]) {
