@@ -228,6 +228,22 @@ func TestUnfinishedHandshakeDelaysASuccessorFor30Seconds(t *testing.T) {
 	}
 }
 
+func TestStoppedClientOfARefusedHandshakeDelaysASuccessorFor31Seconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		proxy := proxyTo(t, guarded(t, httpguard.Options{MaxWait: day}),
+			httpguard.ProxyOptions{Transport: slowUpstream{streams: true}})
+		handshake := formerRequest(t, http.MethodGet, "/")
+		handshake.Header.Set("Upgrade", "websocket")
+		began := time.Now()
+		go proxy.ServeHTTP(stoppedClient{httptest.NewRecorder(), make(chan struct{})}, handshake)
+		synctest.Wait()
+		status, _ := put(t, proxy, "34")
+		if waited := time.Since(began); status != http.StatusOK || waited != 31*time.Second {
+			t.Errorf("the successor got %d after %v, want 200 after 31s", status, waited)
+		}
+	})
+}
+
 func openAndAbandonWebSocket(t *testing.T, proxy http.Handler, token string) {
 	client, holder := net.Pipe()
 	_ = holder.Close()
