@@ -144,10 +144,11 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 	defer late.Wait()
 	told := history.NewRecorder(a.Writer, a.Record.Name()+"/told", a.workload)
 	requests := history.NewRecorder(a.Writer, a.Record.Name()+"/requests", a.workload)
+	lastTurn := make([]int64, a.Pool.Count())
 	for ctx.Err() == nil {
 		m := &membership{
 			actor: a, ctx: ctx, id: id, told: told, late: &late, owned: map[int]*ownership{},
-			requests: requests, joined: make(chan struct{}),
+			requests: requests, joined: make(chan struct{}), lastTurn: lastTurn,
 		}
 		if !m.join(ctx, grace) {
 			a.rest(ctx, 100*time.Millisecond)
@@ -197,7 +198,8 @@ type membership struct {
 	mu    sync.Mutex
 	told  *history.Recorder // partitions are assigned and revoked side by side
 	owned map[int]*ownership
-	fresh []int // what was assigned and not written to since
+	// lastTurn has the time of each partition's last turn, also in earlier memberships of the actor.
+	lastTurn []int64
 }
 
 // ownership is one partition under one token. Revoking waits for all calls of Do.
@@ -259,15 +261,11 @@ func keysOf(partitions int, place func(string) int) []string {
 	return keys
 }
 
-// workFor writes to the partitions that the worker owns, one after the other, for a while. Every
-// other turn is for one that is new: in a large pool it may have moved on before its own.
+// workFor writes to the partitions that the worker owns, one after the other, for a while.
 func (m *membership) workFor(ctx context.Context, span time.Duration) {
 	inARow := max(1, m.actor.Pool.Count()/DefaultPartitions) // so that each gets its turn
 	over := time.NewTimer(span)
 	defer over.Stop()
-	// On a slow machine a membership ends after a few writes. If each began at the first partition,
-	// the last ones would get none, and would be reported as orphans.
-	last := m.actor.Random.IntN(m.actor.Pool.Count())
 	for turn := 0; ; turn++ {
 		select {
 		case <-over.C:
@@ -279,11 +277,7 @@ func (m *membership) workFor(ctx context.Context, span time.Duration) {
 			return
 		default:
 		}
-		partition, found := m.takeFresh(turn)
-		if !found {
-			partition, found = m.ownedAfter(last)
-			last = partition
-		}
+		partition, found := m.nextPartition()
 		switch {
 		case !found || !m.change(ctx, partition):
 			m.actor.rest(ctx, 5*time.Millisecond) // it may own nothing
@@ -294,32 +288,20 @@ func (m *membership) workFor(ctx context.Context, span time.Duration) {
 	}
 }
 
-// takeFresh is, every other turn, a partition that is new.
-func (m *membership) takeFresh(turn int) (partition int, found bool) {
+// nextPartition returns the owned partition whose last turn was longest ago. A slow machine manages
+// few writes, and a partition that gets none after the last fault is reported as an orphan.
+func (m *membership) nextPartition() (next int, found bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if turn%2 == 1 || len(m.fresh) == 0 {
-		return 0, false
-	}
-	partition, m.fresh = m.fresh[0], m.fresh[1:]
-	return partition, true
-}
-
-// ownedAfter is the next partition that the worker owns.
-func (m *membership) ownedAfter(last int) (partition int, found bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.owned) == 0 {
-		return last, false
-	}
-	partitions := m.actor.Pool.Count()
-	for step := range partitions {
-		partition = (last + 1 + step) % partitions
-		if m.owned[partition] != nil {
-			return partition, true
+	for partition := range m.owned {
+		if !found || m.lastTurn[partition] < m.lastTurn[next] {
+			next, found = partition, true
 		}
 	}
-	return last, false
+	if found {
+		m.lastTurn[next] = history.Now()
+	}
+	return next, found
 }
 
 // lookAtAll notes of which partitions the worker is sure.
@@ -421,7 +403,6 @@ func (m *membership) OnAssigned(_ context.Context, partition int, token uint64) 
 	m.read(partition, held)
 	m.mu.Lock()
 	m.owned[partition] = held
-	m.fresh = append(m.fresh, partition)
 	m.mu.Unlock()
 }
 
