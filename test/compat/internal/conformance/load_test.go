@@ -107,10 +107,8 @@ func TestClosedLockersFreeTheirThreadsAndSockets(t *testing.T) {
 }
 
 const (
-	// The nodes share clusterCores, so that one worker can offer twice their capacity. With half of
-	// it, the kernel stops nodes for longer than their election timeout even before the peak, and no
-	// client can keep a lock in a cluster that cannot keep a leader.
-	clusterCores = 0.1
+	// The nodes share a small part of a core, so that one worker can offer twice their capacity.
+	minClusterCores, maxClusterCores = 0.1, 0.4
 	// fleetSize is the number of Lockers. Each has its own connections and timeouts.
 	fleetSize = 4
 )
@@ -143,6 +141,27 @@ func (f fleet) capacity() float64 {
 		}
 	}
 	return float64(cycles) / time.Since(start).Seconds()
+}
+
+// throttledCapacity returns the capacity under the smallest quota with which the cluster keeps its
+// leader, which depends on the processor. With less, the kernel stops nodes for longer than their
+// election timeout even before the peak, and no client can keep a lock.
+func (f fleet) throttledCapacity(throttle func(cores float64)) float64 {
+	term := func() uint64 {
+		term, err := f.r.cluster.Term(f.r.Context())
+		f.r.must(err)
+		return term
+	}
+	for cores := minClusterCores; cores <= maxClusterCores; cores *= 2 {
+		throttle(cores)
+		before := term()
+		if capacity := f.capacity(); term() == before {
+			f.r.Logf("the nodes have %.1f cores", cores)
+			return capacity
+		}
+	}
+	f.r.Fatalf("the cluster cannot keep a leader with %.1f cores", maxClusterCores)
+	return 0
 }
 
 // arrival is a cycle that began on schedule, whatever became of earlier ones.
@@ -200,20 +219,21 @@ func TestRecoveryFromOverload(t *testing.T) {
 		bystander := r.locker()
 		limit(r.ownWorker().PID(), cpulimit.NoQuota)
 		f := fleet{r: r}
-		var holds []*hold
 		for range fleetSize {
 			f.lockers = append(f.lockers, r.locker())
 		}
+		capacity := f.throttledCapacity(func(cores float64) {
+			procs := filepath.Join(limit(r.cluster.Nodes[0].PID(), cores), "cgroup.procs")
+			for _, n := range r.cluster.Nodes[1:] {
+				r.must(os.WriteFile(procs, fmt.Append(nil, n.PID()), 0))
+			}
+		})
+		var holds []*hold
 		for _, l := range append([]locker{bystander}, f.lockers...) {
 			for range 5 {
 				holds = append(holds, l.lock(r.numbered(int(counter.Add(1))), fields{"ttl_ms": 15_000}))
 			}
 		}
-		procs := filepath.Join(limit(r.cluster.Nodes[0].PID(), clusterCores), "cgroup.procs")
-		for _, n := range r.cluster.Nodes[1:] {
-			r.must(os.WriteFile(procs, fmt.Append(nil, n.PID()), 0))
-		}
-		capacity := f.capacity()
 		peak := f.offer(2*capacity, 20*time.Second)
 		recovering := f.offer(capacity/4, 10*time.Second)
 		after := f.offer(capacity/4, 5*time.Second)
