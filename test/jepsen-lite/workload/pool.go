@@ -95,7 +95,7 @@ func poolActor(ctx context.Context, a *Actor) {
 			parker := NewActor(a.Surroundings, a.workload, -2)
 			worker := NewActor(a.Surroundings, a.workload, -3)
 			crasher := NewActor(a.Surroundings, a.workload, -4)
-			commands.Go(func() { crasher.workAs(ctx, crashingWorker, 0) })
+			commands.Go(func() { crasher.crashRepeatedly(ctx) })
 			trials := NewActor(a.Surroundings, a.workload, -5)
 			commands.Go(func() { trials.runTrials(ctx) })
 			commands.Go(func() { parker.parkInCycles(ctx) })
@@ -171,7 +171,7 @@ func (a *Actor) workAs(ctx context.Context, id string, grace time.Duration) {
 		m.part(ctx, how)
 		m.stopServing()
 		if how == "abort" {
-			a.rest(ctx, crashPause)
+			a.rest(ctx, a.Pool.pauseAfterCrash())
 		}
 		a.rest(ctx, 200*time.Millisecond)
 	}

@@ -31,6 +31,8 @@ const (
 	crashPoll = poolDebounce / 10
 	// crashPause lets the pool settle. The cluster does not hold a crash loop back in a young pool.
 	crashPause = time.Minute
+	// A pool has a further crashPause for each partitionsPerPause, because a crash moves more.
+	partitionsPerPause = 1024
 
 	// No worker leaves from calmBegin to calmEnd of every calmCycle, so that the pool can settle.
 	calmCycle, calmBegin, calmEnd = 30 * time.Second, 10 * time.Second, 20 * time.Second
@@ -45,6 +47,19 @@ const (
 
 // poolOperator returns the client for commands that do not come from a worker.
 func (a *Actor) poolOperator() *client.Client { return cmp.Or(a.Operator, a.Cluster) }
+
+// crashRepeatedly is the crashing worker. In a large pool, the processes begin at different times,
+// because their first crashes would otherwise keep the partitions moving for the whole run.
+func (a *Actor) crashRepeatedly(ctx context.Context) {
+	if spread := a.Pool.pauseAfterCrash() - crashPause; spread > 0 {
+		a.rest(ctx, spread)
+	}
+	a.workAs(ctx, crashingWorker, 0)
+}
+
+func (p PoolPlan) pauseAfterCrash() time.Duration {
+	return crashPause * time.Duration(1+p.Count()/partitionsPerPause)
+}
 
 // calmLeft returns for how long workers must still stay. All processes agree on these times.
 func (a *Actor) calmLeft() time.Duration {
