@@ -83,10 +83,10 @@ func (g *Guard) proxyWebSocket(
 	if limitClose {
 		ctx, cancel := context.WithCancelCause(request.Context())
 		defer cancel(nil)
-		defer limitWritesAfter(ctx, writer)()
 		context.AfterFunc(current, func() { cancelWhenOverdue(ctx, cancel) })
 		request = request.WithContext(ctx)
 	}
+	defer limitWritesAfter(request.Context(), writer)()
 	var upstream *upstreamSocket
 	modify := proxy.ModifyResponse
 	proxy.ModifyResponse = func(response *http.Response) error {

@@ -1,0 +1,71 @@
+package httpguard_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coordd/coordd/client/guard"
+	"github.com/coordd/coordd/client/guard/httpguard"
+)
+
+// serveStoppedClient returns how long the proxy serves a client that reads nothing, and that
+// disconnects after a minute.
+func serveStoppedClient(proxy http.Handler, request *http.Request) time.Duration {
+	client := stoppedClient{httptest.NewRecorder(), make(chan struct{})}
+	defer time.AfterFunc(time.Minute, func() { close(client.expired) }).Stop()
+	began := time.Now()
+	proxy.ServeHTTP(client, request)
+	return time.Since(began)
+}
+
+func TestProxyEndsAReadOfAStoppedClientAfterAMiddlewaresTimeout(t *testing.T) {
+	for _, timeout := range []time.Duration{0, time.Hour} {
+		for _, cause := range []error{nil, errors.New("too slow")} {
+			synctest.Test(t, func(t *testing.T) {
+				proxy := proxyTo(t, guarded(t, httpguard.Options{}),
+					httpguard.ProxyOptions{Transport: slowUpstream{streams: true}, Timeout: timeout})
+				ctx, cancel := context.WithTimeoutCause(t.Context(), 3*time.Second, cause)
+				defer cancel()
+				took := serveStoppedClient(proxy, formerRequest(t, http.MethodGet, "/").WithContext(ctx))
+				if took != 4*time.Second {
+					t.Errorf("Timeout %v, cause %v: ended after %v, want 4s", timeout, cause, took)
+				}
+			})
+		}
+	}
+}
+
+// failingMarks lose the protection of each request after three seconds.
+type failingMarks struct{ httpguard.Marks }
+
+func (m failingMarks) EnterUntil(
+	ctx context.Context, fence guard.Fence,
+) (context.Context, func() error, error) {
+	leave, err := m.Enter(ctx, fence)
+	inside, lose := context.WithCancel(context.Background())
+	time.AfterFunc(3*time.Second, lose)
+	return inside, func() error { leave(); return nil }, err
+}
+
+func TestProxyEndsAWriteOfAStoppedClientAfterItsProtectionIsLost(t *testing.T) {
+	for _, upgrade := range []string{"", "websocket"} {
+		synctest.Test(t, func(t *testing.T) {
+			g, err := httpguard.New(failingMarks{httpguard.NewMemory(0)},
+				httpguard.Options{Lock: httpguard.FromHeader})
+			if err != nil {
+				t.Fatal(err)
+			}
+			proxy := proxyTo(t, g, httpguard.ProxyOptions{Transport: slowUpstream{streams: true}})
+			request := formerRequest(t, http.MethodPut, "/")
+			request.Header.Set("Upgrade", upgrade)
+			if took := serveStoppedClient(proxy, request); took != 4*time.Second {
+				t.Errorf("Upgrade %q: ended after %v, want 4s", upgrade, took)
+			}
+		})
+	}
+}
