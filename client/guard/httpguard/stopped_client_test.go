@@ -3,8 +3,10 @@ package httpguard_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +39,34 @@ func TestProxyEndsAReadOfAStoppedClientAfterAMiddlewaresTimeout(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// cachedUpstream has its response ready, whatever happens to the request's context.
+type cachedUpstream struct{}
+
+func (cachedUpstream) RoundTrip(*http.Request) (*http.Response, error) {
+	body := io.NopCloser(strings.NewReader("data"))
+	return &http.Response{StatusCode: http.StatusOK, ContentLength: 4, Body: body}, nil
+}
+
+func TestProxyLeavesTheWriteDeadlineOfOtherReadsAlone(t *testing.T) {
+	for _, name := range []string{"canceled", "timed out without a token"} {
+		synctest.Test(t, func(t *testing.T) {
+			proxy := proxyTo(t, guarded(t, httpguard.Options{Unguarded: httpguard.Reads}),
+				httpguard.ProxyOptions{Transport: cachedUpstream{}})
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			request := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
+			if name == "canceled" {
+				ctx, cancel := context.WithCancel(t.Context())
+				time.AfterFunc(3*time.Second, cancel)
+				request = formerRequest(t, http.MethodGet, "/").WithContext(ctx)
+			}
+			if took := serveStoppedClient(proxy, request); took != time.Minute {
+				t.Errorf("%s: ended after %v, before the client disconnected", name, took)
+			}
+		})
 	}
 }
 
