@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -96,6 +97,44 @@ func TestProxyEndsAWriteOfAStoppedClientAfterItsProtectionIsLost(t *testing.T) {
 			if took := serveStoppedClient(proxy, request); took != 4*time.Second {
 				t.Errorf("Upgrade %q: ended after %v, want 4s", upgrade, took)
 			}
+		})
+	}
+}
+
+// halfClosable stays open for reading after CloseWrite, as a TCP connection does.
+type halfClosable struct{ net.Conn }
+
+func (halfClosable) CloseWrite() error { return nil }
+
+// closingUpstream switches to the requested protocol, and then closes the connection.
+type closingUpstream struct{}
+
+func (closingUpstream) RoundTrip(request *http.Request) (*http.Response, error) {
+	conn, server := net.Pipe()
+	response := &http.Response{
+		StatusCode: http.StatusSwitchingProtocols, Header: request.Header, Body: conn,
+	}
+	return response, server.Close()
+}
+
+func TestProxyTimeoutDisconnectsAStoppedClientWhoseUpstreamHasClosed(t *testing.T) {
+	methods := map[string]string{"websocket": http.MethodGet, "tcp": http.MethodPost}
+	for protocol, method := range methods {
+		t.Run(protocol, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				proxy := proxyTo(t, guarded(t, httpguard.Options{}),
+					httpguard.ProxyOptions{Transport: closingUpstream{}, Timeout: 3 * time.Second})
+				client, holder := net.Pipe()
+				defer time.AfterFunc(time.Minute, func() { _ = holder.Close() }).Stop()
+				handshake := formerRequest(t, method, "/")
+				handshake.Header.Set("Connection", "Upgrade")
+				handshake.Header.Set("Upgrade", protocol)
+				began := time.Now()
+				proxy.ServeHTTP(hijackable{httptest.NewRecorder(), halfClosable{client}}, handshake)
+				if took := time.Since(began); took != 3*time.Second {
+					t.Errorf("ended after %v, want 3s", took)
+				}
+			})
 		})
 	}
 }
