@@ -44,7 +44,7 @@ public class Shop implements SchedulingConfigurer {
   @Bean
   ThreadPoolTaskScheduler taskScheduler() {
     var scheduler = new ThreadPoolTaskScheduler();
-    scheduler.setPoolSize(16);
+    scheduler.setPoolSize(24);
     return scheduler;
   }
 
@@ -66,6 +66,10 @@ public class Shop implements SchedulingConfigurer {
       repeat(tasks, () -> hold(redisson().getLock(group + ":own-" + instance)));
       var catalog = redisson().getReadWriteLock(group + ":catalog-" + instance);
       repeat(tasks, () -> hold(catalog.readLock()));
+      // One of these two tasks waits. Redisson 4 renews the waiters of all groups in one script.
+      var fair = redisson().getFairLock(group + ":queue-" + instance);
+      repeat(tasks, () -> occupy(fair));
+      repeat(tasks, () -> occupy(fair));
     }
   }
 
@@ -108,6 +112,11 @@ public class Shop implements SchedulingConfigurer {
         System.err.println(e);
       }
     }
+  }
+
+  private static void occupy(RLock lock) throws InterruptedException {
+    lock.lock();
+    Thread.sleep(Long.MAX_VALUE);
   }
 
   private static void record(String event, String subject) throws IOException {

@@ -109,6 +109,34 @@ func TestRenewalIsSplitBySide(t *testing.T) {
 	c.expect("*100", ":0", ":1")
 }
 
+func TestRenewalOfReadLocksIsSplitByItsHash(t *testing.T) {
+	for _, hash := range []string{
+		"38d2b478dfbe264ab67c221b7e4be62245f00ba0", // Redisson 4.8
+		"460fc07f13986fe65befb09ee5e5dbc7e5a5c3c3", // Redisson 4.9
+	} {
+		f, script := newFixture(t), "EVALSHA "+hash+" "
+		c := f.client()
+		c.send(script + "4 lock:a lock:a:t job job:t 30 2 A B 1 J")
+		f.redis.receive(script+"2 job job:t 30 1 J").send("*1", ":1")
+		f.node.receive(script+"2 lock:a lock:a:t 30 2 A B").send("*1", ":0")
+		c.expect("*2", ":0", ":1")
+	}
+}
+
+func TestRenewalOfWaitersIsSplitBySide(t *testing.T) {
+	const script = "EVALSHA 06daf4d397ae38bffd2c85a2a01394011f537908 "
+	f := newFixture(t)
+	c := f.client()
+	for _, test := range []struct{ redis, node, want string }{
+		{"$-1", "$-1", "$-1"}, {"$-1", "-ERR node", "-ERR node"}, {"-ERR redis", "$-1", "-ERR redis"},
+	} {
+		c.send(script + "4 lock:a lock:a:t job job:t 30 300 2 A B 1 J")
+		f.redis.receive(script + "2 job job:t 30 300 1 J").send(test.redis)
+		f.node.receive(script + "2 lock:a lock:a:t 30 300 2 A B").send(test.node)
+		c.expect(test.want)
+	}
+}
+
 func TestMovedNamesSurviveRedisOutage(t *testing.T) {
 	f := newFixture(t)
 	holder, cache := f.client(), f.client()

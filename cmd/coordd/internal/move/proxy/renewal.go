@@ -15,7 +15,7 @@ const watchdogBatch = 100
 
 // renew runs the parts of a batch renewal one after the other and merges their replies. A part
 // that fails does not keep the others from running.
-func (c *connection) renew(parts []routing.Part) error {
+func (c *connection) renew(layout routing.Renewal, parts []routing.Part) error {
 	// Redisson sends its next batch, which may have moved locks, only after this reply.
 	c.needsCoordd = true
 	locks := 0
@@ -36,6 +36,7 @@ func (c *connection) renew(parts []routing.Part) error {
 		switch {
 		case err != nil:
 			return err
+		case layout.Waiters && value.Type == wire.Nil:
 		case len(value.Elements) == len(part.Locks):
 			for i, lock := range part.Locks {
 				results[lock] = value.Elements[i]
@@ -50,6 +51,9 @@ func (c *connection) renew(parts []routing.Part) error {
 	}
 	if failure != nil {
 		return c.answer(failure)
+	}
+	if layout.Waiters {
+		return c.answer(wire.AppendNil(nil, c.protocol()))
 	}
 	merged := wire.Value{Type: wire.Array, Elements: results}
 	return c.answer(wire.AppendValue(nil, c.protocol(), merged))

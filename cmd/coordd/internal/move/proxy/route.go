@@ -63,7 +63,7 @@ func (c *connection) handle(argv [][]byte) error {
 	if r.script.hash != "" && !c.otherDatabase() && (r.Route != nil || c.proxy.control.down.Load()) {
 		layout := routing.RenewalOf(r.script.hash, r.script.analysis)
 		if parts := c.table.Split(layout, argv); parts != nil {
-			return c.renew(parts)
+			return c.renew(layout, parts)
 		}
 	}
 	if r.Route != nil {

@@ -130,13 +130,14 @@ func TestSplitRenewal(t *testing.T) {
 			"[1 job 30 J][1] [1 cron:c 30 C][2] [2 lock:a lock:b 30 A B][0 3] "},
 		{Renewal{keys: 2}, "4 lock:a {lock:a} job {job} 30 A J",
 			"[2 job {job} 30 J][1] [2 lock:a {lock:a} 30 A][0] "},
-		{Renewal{2, true}, "4 lock:a {lock:a} job {job} 30 2 A B 1 J",
+		{Renewal{keys: 2, counted: true}, "4 lock:a {lock:a} job {job} 30 2 A B 1 J",
 			"[2 job {job} 30 1 J][1] [2 lock:a {lock:a} 30 2 A B][0] "},
+		{Renewal{keys: 2, counted: true, Waiters: true}, "2 lock:a {lock:a} 30", ""},
 		{Renewal{}, "2 lock:a job 30 A J", ""},
 		{Renewal{keys: 1}, "2 lock:a job 30 A", ""},
 		{Renewal{keys: 1}, "2 lock:a job 30 A J X", ""},
 		{Renewal{keys: 2}, "1 lock:a 30 A", ""},
-		{Renewal{2, true}, "2 lock:a {lock:a} 30 2 A", ""},
+		{Renewal{keys: 2, counted: true}, "2 lock:a {lock:a} 30 2 A", ""},
 	} {
 		got := ""
 		for _, part := range shop.Split(test.layout, bytes.Fields([]byte("EVAL x "+test.inputs))) {
