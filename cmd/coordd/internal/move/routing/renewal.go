@@ -88,7 +88,7 @@ func (t *Table) Split(layout Renewal, argv [][]byte) (parts []Part) {
 		g := &groups[0]
 		if t.settled.covers(keys[0]) {
 			g = &groups[2]
-		} else if t.Covers(keys[0]) {
+		} else if slices.ContainsFunc(keys[:layout.keys], t.Covers) { // the first may lack its prefix
 			g = &groups[1]
 		}
 		g.keys, keys = append(g.keys, keys[:layout.keys]...), keys[layout.keys:]

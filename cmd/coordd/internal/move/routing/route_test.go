@@ -133,6 +133,9 @@ func TestSplitRenewal(t *testing.T) {
 		{Renewal{keys: 2, counted: true}, "4 lock:a {lock:a} job {job} 30 2 A B 1 J",
 			"[2 job {job} 30 1 J][1] [2 lock:a {lock:a} 30 2 A B][0] "},
 		{Renewal{keys: 2, counted: true, Waiters: true}, "2 lock:a {lock:a} 30", ""},
+		// Only one key of the first lock moves, which must not involve the second lock.
+		{Renewal{keys: 2, counted: true, Waiters: true}, "4 alive:a lock:a alive:j job 30 60 1 A 1 J",
+			"[2 alive:j job 30 60 1 J][1] [2 alive:a lock:a 30 60 1 A][0] "},
 		{Renewal{}, "2 lock:a job 30 A J", ""},
 		{Renewal{keys: 1}, "2 lock:a job 30 A", ""},
 		{Renewal{keys: 1}, "2 lock:a job 30 A J X", ""},
